@@ -89,7 +89,8 @@ public sealed class EtcdClient : IEtcdClient, IDisposable
         try
         {
             TokenUsersResponse response =
-                await _connection.CallExecutor.CallAsync(RpcMethods.TokenUsers, new TokenUsersRequest(), null, cancellationToken).ConfigureAwait(false);
+                await _connection.CallExecutor.CallAsync(RpcMethods.TokenUsers, new TokenUsersRequest(), null, cancellationToken)
+                    .ConfigureAwait(false);
             return [.. response.Users];
         }
         catch (EtcdException e) when (e.Code == StatusCode.Unimplemented)

@@ -58,7 +58,8 @@ public static class EtcdConfigurationHostingExtensions
     /// IHost host = Host.CreateDefaultBuilder().AddEtcdConfiguration("etcd").Build();
     /// </code>
     /// </example>
-    [SuppressMessage("ApiDesign", "RS0026:Do not add multiple public overloads with optional parameters", Justification = "They extend different types.")]
+    [SuppressMessage(
+        "ApiDesign", "RS0026:Do not add multiple public overloads with optional parameters", Justification = "They extend different types.")]
     public static IHostBuilder AddEtcdConfiguration(
         this IHostBuilder builder,
         string connectionName,
@@ -76,7 +77,8 @@ public static class EtcdConfigurationHostingExtensions
                 added = Describe(before, context.HostingEnvironment, connectionName, configureSettings, configureSource);
 
                 // The host builds its own providers, and these would keep watching.
-                foreach (EtcdConfigurationProvider spare in before == configuration ? [] : ((IConfigurationRoot)before).Providers.OfType<EtcdConfigurationProvider>())
+                IEnumerable<IConfigurationProvider> replaced = before == configuration ? [] : ((IConfigurationRoot)before).Providers;
+                foreach (EtcdConfigurationProvider spare in replaced.OfType<EtcdConfigurationProvider>())
                     spare.Dispose();
                 configuration.Add(added.Source);
             })
@@ -113,7 +115,8 @@ public static class EtcdConfigurationHostingExtensions
     private static void CheckKeys(IServiceCollection services, IConfiguration configuration, string connectionName)
     {
         IEnumerable<string> keys = typeof(EtcdConfigurationSettings).GetProperties().Select(static property => property.Name);
-        UnknownKeys.Check(services, configuration, EtcdConfigurationSettings.SectionName, connectionName, keys, EtcdConfigurationTelemetry.LogCategory);
+        UnknownKeys.Check(
+            services, configuration, EtcdConfigurationSettings.SectionName, connectionName, keys, EtcdConfigurationTelemetry.LogCategory);
     }
 
     private static EtcdConfigurationSettings Read(IConfiguration configuration, string name)

@@ -45,8 +45,8 @@ public static class EtcdConfigurationExtensions
 
     /// <summary>
     /// Adds settings in layers: for all applications, for the environment, for this service, and for both. With the prefix <c>config/</c>, they are
-    /// below <c>config/common/</c>, <c>config/Production/</c>, <c>config/Orders/</c> and <c>config/Orders@Production/</c>. Later ones override earlier
-    /// ones. All are read at the same revision, and a transaction that changes several is one reload.
+    /// below <c>config/common/</c>, <c>config/Production/</c>, <c>config/Orders/</c> and <c>config/Orders@Production/</c>. Later ones override
+    /// earlier ones. All are read at the same revision, and a transaction that changes several is one reload.
     /// </summary>
     /// <param name="builder">The configuration.</param>
     /// <param name="connectionString">

@@ -40,7 +40,8 @@ public static class EtcdConfigurationServicesExtensions
     /// <param name="services">The application's services.</param>
     /// <param name="name">What it validates, for messages.</param>
     /// <param name="validate">Gets each revision before it becomes visible. An exception rejects the revision too.</param>
-    public static IServiceCollection ValidateEtcdConfiguration(this IServiceCollection services, string name, Func<EtcdValidationContext, ValueTask> validate)
+    public static IServiceCollection ValidateEtcdConfiguration(
+        this IServiceCollection services, string name, Func<EtcdValidationContext, ValueTask> validate)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(validate);

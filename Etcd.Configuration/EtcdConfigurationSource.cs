@@ -90,8 +90,8 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     public TimeSpan StaleAfter { get; set => field = value.ForTimer(); } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// A file for the last known good settings; null (the default) for none. It is written after every valid change, and read if the application starts
-    /// while etcd is unavailable or has an invalid value. Only its owner can read it (on Windows, the folder's permissions apply).
+    /// A file for the last known good settings; null (the default) for none. It is written after every valid change, and read if the application
+    /// starts while etcd is unavailable or has an invalid value. Only its owner can read it (on Windows, the folder's permissions apply).
     /// </summary>
     public string? LastKnownGoodFile { get; set; }
 
@@ -102,8 +102,8 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     public bool SaveParsedValues { get; set; }
 
     /// <summary>
-    /// With <see cref="ReloadOnChange"/>: how often <see cref="EtcdKeySelection.AsyncParser"/> runs again for unchanged keys, so that a rotated secret
-    /// arrives. If it fails, the earlier result stays. The default is five minutes; at most 30 days, or infinite.
+    /// With <see cref="ReloadOnChange"/>: how often <see cref="EtcdKeySelection.AsyncParser"/> runs again for unchanged keys, so that a rotated
+    /// secret arrives. If it fails, the earlier result stays. The default is five minutes; at most 30 days, or infinite.
     /// </summary>
     public TimeSpan ParserRefreshInterval { get; set; } = TimeSpan.FromMinutes(5);
 
@@ -150,8 +150,9 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     public string? PrivateKey { get; set; }
 
     /// <summary>
-    /// Returns further private keys for sealed values, such as a vault's. It is called as often as <see cref="PrivateKeyFile"/> is read, so return the
-    /// same objects until the keys change. They must export their public part and decrypt within <see cref="LoadTimeout"/>, and are never disposed of.
+    /// Returns further private keys for sealed values, such as a vault's. It is called as often as <see cref="PrivateKeyFile"/> is read, so
+    /// return the same objects until the keys change. They must export their public part and decrypt within <see cref="LoadTimeout"/>, and are
+    /// never disposed of.
     /// </summary>
     public Func<IEnumerable<RSA>>? PrivateKeyProvider { get; set; }
 
@@ -218,7 +219,8 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     }
 
     /// <inheritdoc/>
-    /// <exception cref="InvalidOperationException">The source sets no keys, sets the connection twice, is required and sets none, or reports without a host.</exception>
+    /// <exception cref="InvalidOperationException">The source sets no keys, sets the connection twice, is required and sets none, or reports
+    /// without a host.</exception>
     public IConfigurationProvider Build(IConfigurationBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -253,7 +255,8 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         SettingNameMapper[] selections = [.. Selections.Select(selection => new SettingNameMapper(selection, KeyDelimiter))];
         var reader = new StoreReader(client, RootRanges.Of(selections), LoadTimeout, TimeProvider);
         StoreView view = await reader.ReadAsync(revision, cancellationToken).ConfigureAwait(false);
-        ParsedValues parsed = await new AsyncParsers(selections, LoadTimeout, TimeProvider).ParseAsync(view, refreshes: false, keeps: true, cancellationToken)
+        ParsedValues parsed =
+            await new AsyncParsers(selections, LoadTimeout, TimeProvider).ParseAsync(view, refreshes: false, keeps: true, cancellationToken)
             .ConfigureAwait(false);
         return SecretLabels.Judge(new SettingsBuilder(selections, MapName, NullLogger.Instance).Explain(view, parsed));
     }
@@ -293,11 +296,15 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         Require(Selections is { Count: > 0 }, "Select the keys with AddPrefix or AddKey.");
         Require(Selections.All(s => s.Parser is null || s.AsyncParser is null), "Set only one of Parser and AsyncParser.");
         Require(ReportAs is not "" && InstanceName is not "", "ReportAs and InstanceName must not be empty.");
-        Require(ReportAs?.Contains("[service]", StringComparison.OrdinalIgnoreCase) != true, "ReportAs does not expand [service]. Write the service's name instead.");
+        Require(
+            ReportAs?.Contains("[service]", StringComparison.OrdinalIgnoreCase) != true,
+            "ReportAs does not expand [service]. Write the service's name instead.");
         Require(!string.IsNullOrEmpty(KeyDelimiter), "KeyDelimiter must not be empty.");
         Require(IsTimeout(LoadTimeout), "LoadTimeout must be positive, or infinite.");
         Require(IsTimeout(StaleAfter), "StaleAfter must be positive, or infinite.");
-        Require(IsTimeout(ParserRefreshInterval) && ParserRefreshInterval.TotalDays <= 30, "ParserRefreshInterval must be positive and at most 30 days, or infinite.");
+        Require(
+            IsTimeout(ParserRefreshInterval) && ParserRefreshInterval.TotalDays <= 30,
+            "ParserRefreshInterval must be positive and at most 30 days, or infinite.");
         Require(TimeProvider is not null, "TimeProvider must not be null.");
         if (ReportAs is not null && Registration is null)
             throw new InvalidOperationException("ReportAs needs the host's registration. " + HostConnection.AdviceFor(this));

@@ -69,7 +69,8 @@ public static class EtcdServiceDiscoveryExtensions
         services.AddOptions<EtcdServiceRegistrationOptions>(name)
             .Validate(static o => o.TimeToLive >= TimeSpan.FromSeconds(1), "TimeToLive must be at least one second.")
             .Validate(static o => !WorkNames.HasPlaceholder(o.Prefix ?? ""), UnexpandedPrefix)
-            .Validate(static o => o.Host is null || Uri.CheckHostName(o.Host) != UriHostNameType.Unknown, "Host must be a host name or an IP address.")
+            .Validate(
+                static o => o.Host is null || Uri.CheckHostName(o.Host) != UriHostNameType.Unknown, "Host must be a host name or an IP address.")
             .Validate(static o => o.HealthCheckInterval > TimeSpan.Zero, "HealthCheckInterval must be positive.")
             .Validate(
                 static o => o.Addresses.Concat(o.NamedAddresses.Values).All(static a => a is not null && EndpointSelector.Parse(a) is not null),

@@ -146,7 +146,8 @@ internal sealed class ServiceRegistration(string name, IServiceProvider services
         try
         {
             await foreach (EtcdWatchBatch batch in _client.Watch.WatchAsync(
-                EtcdRange.Prefix(service.Target.Append("/" + _instance)), new EtcdWatchOptions { StartRevision = revision + 1 }, ended).ConfigureAwait(false))
+                EtcdRange.Prefix(service.Target.Append("/" + _instance)),
+                new EtcdWatchOptions { StartRevision = revision + 1 }, ended).ConfigureAwait(false))
             {
                 if (batch.Events.Count != 0)
                     break;

@@ -20,7 +20,8 @@ internal sealed partial class LeaderElectionService : SessionService, IEtcdLeade
     public LeaderElectionService(string key, EtcdLeaderElectionOptions options, IServiceProvider services)
         : base($"the election '{WorkNames.Expand(key, ServiceNames.Of(services))}'", options, services)
     {
-        (Name, Options, _factories) = (ServiceNames.Expand(key, services), options, [.. services.GetKeyedServices<LeaderServiceFactory>(key).Distinct()]);
+        (Name, Options, _factories) =
+            (ServiceNames.Expand(key, services), options, [.. services.GetKeyedServices<LeaderServiceFactory>(key).Distinct()]);
         _tag = new("etcd.election.name", Name);
         _failures = Meter.CreateCounter<long>("etcd.client.election.failures", "{failure}", "Failures of leader services.");
         Observe("leading", "Whether this instance leads.", () => IsLeader);
@@ -35,9 +36,11 @@ internal sealed partial class LeaderElectionService : SessionService, IEtcdLeade
 
     public EtcdLeadership? Leadership => _leadership is { IsLost: false } held ? held : null;
 
-    public ValueTask<EtcdKeyValue?> GetLeaderAsync(CancellationToken cancellationToken) => EtcdElection.GetLeaderAsync(Client, Name, cancellationToken);
+    public ValueTask<EtcdKeyValue?> GetLeaderAsync(CancellationToken cancellationToken) =>
+        EtcdElection.GetLeaderAsync(Client, Name, cancellationToken);
 
-    public IAsyncEnumerable<EtcdKeyValue> ObserveAsync(CancellationToken cancellationToken) => EtcdElection.ObserveAsync(Client, Name, cancellationToken);
+    public IAsyncEnumerable<EtcdKeyValue> ObserveAsync(CancellationToken cancellationToken) =>
+        EtcdElection.ObserveAsync(Client, Name, cancellationToken);
 
     protected override async Task<bool> ParticipateAsync(EtcdSession session)
     {

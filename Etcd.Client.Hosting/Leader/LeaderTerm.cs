@@ -49,7 +49,8 @@ internal sealed class LeaderTerm : IDisposable
             var service = new RunningService(factory, _scope.ServiceProvider, _leadership, _stopping.Token);
             _running.Add(service);
             open.Add(service);
-            using ITimer slow = After(_election.Options.TimeToLive, () => HostingLog.StartsSlowly(_log, service.Name, _election.Name, _election.Options.TimeToLive));
+            using ITimer slow =
+                After(_election.Options.TimeToLive, () => HostingLog.StartsSlowly(_log, service.Name, _election.Name, _election.Options.TimeToLive));
             if (await WatchAsync(open, end, until: service.Started).ConfigureAwait(false) is { } well)
                 return well;
         }
@@ -60,7 +61,8 @@ internal sealed class LeaderTerm : IDisposable
     /// <summary>Returns only once all services have stopped and are disposed of. The term must have ended.</summary>
     public async Task StopAsync()
     {
-        (string Name, Task Task)[] stops = [("callbacks of their token", _callbacks.Task), .. Enumerable.Reverse(_running).Select(s => (s.Name, StopAsync(s)))];
+        (string Name, Task Task)[] stops =
+            [("callbacks of their token", _callbacks.Task), .. Enumerable.Reverse(_running).Select(s => (s.Name, StopAsync(s)))];
         using ITimer slow = After(_election.Options.StopTimeout, () =>
         {
             IEnumerable<string> late = stops.Where(static s => !s.Task.IsCompleted).Select(static s => s.Name);

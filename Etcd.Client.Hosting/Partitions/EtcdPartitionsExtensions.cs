@@ -48,7 +48,8 @@ public static class EtcdPartitionsExtensions
         this IServiceCollection services, string name, IEnumerable<string> partitions, Action<EtcdPartitionOptions>? configure = null) =>
         Add(services, name, () => PartitionSet.Named(partitions), configure);
 
-    private static EtcdPartitionsBuilder Add(IServiceCollection services, string name, Func<PartitionSet> create, Action<EtcdPartitionOptions>? configure)
+    private static EtcdPartitionsBuilder Add(
+        IServiceCollection services, string name, Func<PartitionSet> create, Action<EtcdPartitionOptions>? configure)
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(name);

@@ -56,7 +56,8 @@ public static class EtcdScheduleExtensions
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(name);
         Timetable timetable = parse();
-        WorkRegistration.AddService<IEtcdSchedule, ScheduleService>(services, name, $"{typeof(TJob)} at {timetable.Text}", "Etcd.Schedule", provider =>
+        string description = $"{typeof(TJob)} at {timetable.Text}";
+        WorkRegistration.AddService<IEtcdSchedule, ScheduleService>(services, name, description, "Etcd.Schedule", provider =>
         {
             EtcdScheduleOptions options = provider.GetRequiredService<IOptionsMonitor<EtcdScheduleOptions>>().Get(name);
             return new ScheduleService(ServiceNames.Expand(name, provider), timetable, typeof(TJob), options, provider);

@@ -37,7 +37,8 @@ internal sealed partial class ScheduleService
     private Dictionary<string, RunReport> CollectReports(ScheduleSnapshot found)
     {
         // The claim succeeded, but was lost before this instance saw it.
-        if (_claim is (var claimed, _) && !(claimed == NextRunKey && found.Runs.ContainsKey(claimed)) && found.State?.Running.GetValueOrDefault(claimed) is { } run)
+        if (_claim is (var claimed, _) && !(claimed == NextRunKey && found.Runs.ContainsKey(claimed))
+            && found.State?.Running.GetValueOrDefault(claimed) is { } run)
         {
             _reports[claimed] = (new(run with { Result = EtcdRunResult.Interrupted }, WasCalled: false), null);
             (_claim, _started) = (null, _started + 1);
@@ -72,7 +73,8 @@ internal sealed partial class ScheduleService
         if (_cancelled.Contains(NextRunKey))
             workItem.Stop();
         var occurrence = new EtcdOccurrence(
-            workItem, Name, known.Local(run.Occurrence, _timetable), run.IsTriggered, run.IsRepeat, _memory.MayHaveRun(run, _claim?.TriggerRevision ?? 0));
+            workItem, Name, known.Local(run.Occurrence, _timetable), run.IsTriggered,
+            run.IsRepeat, _memory.MayHaveRun(run, _claim?.TriggerRevision ?? 0));
         (_claim, _started) = (null, _started + 1);
         object watch = View.WatchIdentity;
         workItem.Start(() => RunAsync(workItem, run, occurrence, watch), endsByItself: true);

@@ -42,9 +42,11 @@ internal sealed partial class ScheduleService : WorkService, IEtcdSchedule
     private string QuotedName => WorkNames.Quote(Name);
 
     // The occurrence may have become due since the plan.
-    protected override TimeSpan NextPlanIn => _memory.Known?.State.Next is { } next && next > _plannedAt ? next - Time.GetUtcNow() : TimeSpan.MaxValue;
+    protected override TimeSpan NextPlanIn =>
+        _memory.Known?.State.Next is { } next && next > _plannedAt ? next - Time.GetUtcNow() : TimeSpan.MaxValue;
 
-    protected override bool IsIdle => _memory is { Concern: null, YieldingSince: null, Known.State: { Running.Count: 0 } state } && state.Next > _plannedAt;
+    protected override bool IsIdle =>
+        _memory is { Concern: null, YieldingSince: null, Known.State: { Running.Count: 0 } state } && state.Next > _plannedAt;
 
     protected override bool HasUnrecordedResults => _reports.Count > 0;
 
@@ -75,7 +77,8 @@ internal sealed partial class ScheduleService : WorkService, IEtcdSchedule
             yield return concern;
         if (_memory.Known is not { } known)
             yield break;
-        if (known.State.LastRun is { } last && (known.OutcomeOf(last) ?? last) is { Result: not (EtcdRunResult.Succeeded or EtcdRunResult.Cancelled) } ended)
+        EtcdScheduleRun? ended = known.State.LastRun is { } last ? known.OutcomeOf(last) ?? last : null;
+        if (ended is { Result: not (EtcdRunResult.Succeeded or EtcdRunResult.Cancelled) })
             yield return $"The last run, on {ended.Instance}, ended as {ended.Result}.";
         int failures = known.FailuresOf(Options.Instance, _memory.Joined);
         if (known.SuccessesSinceFailureOf(Options.Instance) < failures * SuccessesPerFailure)
@@ -90,7 +93,8 @@ internal sealed partial class ScheduleService : WorkService, IEtcdSchedule
         Dictionary<string, RunReport> reports = CollectReports(found);
         _plannedAt = Time.GetUtcNow();
         ScheduleDecision decision = _planner.Decide(
-            new(found, _memory, _plannedAt, Time.GetElapsedTime(_created), reports, WorkItems.Count, MayWork, WasReread: _watch != View.WatchIdentity));
+            new(found, _memory, _plannedAt, Time.GetElapsedTime(_created), reports,
+                WorkItems.Count, MayWork, WasReread: _watch != View.WatchIdentity));
         if (decision.Memory.Concern is { } concern && concern != _memory.Concern)
             WorkLog.Concern(Log, Name, concern);
         (_memory, _watch) = (decision.Memory, View.WatchIdentity);

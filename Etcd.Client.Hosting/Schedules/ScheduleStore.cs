@@ -22,7 +22,8 @@ internal sealed class ScheduleStore(ScheduleKeys keys)
             view.Find(keys.State)?.Version ?? 0,
             Parse(view.Find(keys.Summary), json.ScheduleSummary),
             Parse(view.Find(keys.Pause), json.SchedulePause),
-            StoredSchedule.Sorted(Runs(Below(view, keys.History)).Where(found => found.Key == keys.Outcome(found.Run)).Select(static found => found.Run)),
+            StoredSchedule.Sorted(
+                Runs(Below(view, keys.History)).Where(found => found.Key == keys.Outcome(found.Run)).Select(static found => found.Run)),
             [.. view.Leased(keys.Members).Select(key => Parse(key, json.ScheduleMember)).OfType<ScheduleMember>()],
             view.Find(keys.Member(lease)) is { } self && self.Lease == lease ? Parse(self, json.ScheduleMember) : null,
             Runs(view.Leased(keys.Runs)).ToDictionary(),

@@ -61,7 +61,8 @@ public static class EtcdClientHostingExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         EtcdClientSettings settings = ClientSettingsReader.Read(builder.Configuration, name);
-        UnknownKeys.Check(builder.Services, builder.Configuration, EtcdClientSettings.SectionName, name, ClientSettingsReader.Keys, "Etcd.Client.Hosting");
+        UnknownKeys.Check(
+            builder.Services, builder.Configuration, EtcdClientSettings.SectionName, name, ClientSettingsReader.Keys, "Etcd.Client.Hosting");
         configureSettings?.Invoke(settings);
         ClientRegistration[] earlier = Register(builder, key, new ClientRegistration(name, settings));
         if (key is null)
@@ -108,7 +109,8 @@ public static class EtcdClientHostingExtensions
         var hasRun = new StrongBox<bool>();
         builder.Services.AddHealthChecks().Add(new HealthCheckRegistration(
             name,
-            services => new EtcdHealthCheck(key is null ? services.GetRequiredService<IEtcdClient>() : services.GetRequiredKeyedService<IEtcdClient>(key))
+            services => new EtcdHealthCheck(
+                key is null ? services.GetRequiredService<IEtcdClient>() : services.GetRequiredKeyedService<IEtcdClient>(key))
             {
                 IsLimitedByCaller = settings.HealthCheckTimeout is not null,
                 HasRun = hasRun,

@@ -33,7 +33,10 @@ internal abstract partial class WorkService
         await _graceOver.CancelAsync().ConfigureAwait(false);
         // Work that was canceled just now needs a moment to stop and to record its result.
         if (ShutdownGrace != TimeSpan.Zero && ExecuteTask is { } running)
-            await running.WaitAsync(Options.StopTimeout, Time.ForDeadlines, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        {
+            await running.WaitAsync(Options.StopTimeout, Time.ForDeadlines, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     public override void Dispose()

@@ -146,7 +146,8 @@ internal sealed class CallExecutor
                 var callOptions = new CallOptions(headers.For(options?.RequireLeader ?? _options.RequireLeader), deadline, cancellation);
                 try
                 {
-                    TResponse response = await endpoint.Invoker.AsyncUnaryCall(rpc.Method, null, callOptions, request).ResponseAsync.ConfigureAwait(false);
+                    TResponse response =
+                        await endpoint.Invoker.AsyncUnaryCall(rpc.Method, null, callOptions, request).ResponseAsync.ConfigureAwait(false);
                     Telemetry.Succeeded(rpc.Operation, endpoint, started, activity);
                     return response;
                 }
@@ -252,7 +253,9 @@ internal sealed class CallExecutor
     private static EtcdException Map(RpcException rpc, Endpoint? endpoint, bool changes)
     {
         EtcdException failure = ErrorMapper.Map(rpc, endpoint?.Address.Text, changes);
-        return failure.OutcomeUnknown && endpoint?.TryWithdrawRequests() == true ? ErrorMapper.Map(rpc, endpoint.Address.Text, changes: false) : failure;
+        return failure.OutcomeUnknown && endpoint?.TryWithdrawRequests() == true
+            ? ErrorMapper.Map(rpc, endpoint.Address.Text, changes: false)
+            : failure;
     }
 
     private static bool IsOfTheMember(EtcdException failure) => failure.ErrorId switch

@@ -133,7 +133,11 @@ internal static class RpcMethods
         Rpc.Unary("restorepb.Restore", "SwitchKeepingLeases", SwitchRequest.Parser, SwitchResponse.Parser) with { Operation = "switch_restore" };
 
     public static Rpc<DiscardRequest, DiscardResponse> DiscardRestore => field ??=
-        Rpc.Unary("restorepb.Restore", "Discard", DiscardRequest.Parser, DiscardResponse.Parser) with { Operation = "discard_restore", Repeatable = true };
+        Rpc.Unary("restorepb.Restore", "Discard", DiscardRequest.Parser, DiscardResponse.Parser) with
+        {
+            Operation = "discard_restore",
+            Repeatable = true,
+        };
 
     public static Rpc<MoveLeaderRequest, MoveLeaderResponse> MoveLeader => field ??=
         Rpc.Unary("Maintenance", "MoveLeader", MoveLeaderRequest.Parser, MoveLeaderResponse.Parser);

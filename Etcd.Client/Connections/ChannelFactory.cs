@@ -31,14 +31,16 @@ internal sealed class ChannelFactory(EtcdClientOptions options, ILogger log)
         GrpcChannel streams = Create(address, new NoResendHandler(handler), ownsHandler: false, maxSendSize: null);
         GrpcChannel renewals = Create(address, new CoalescingHandler(new NoResendHandler(handler)), ownsHandler: false, maxSendSize: null);
         var sockets = new EndpointChannel(
-            calls.CreateCallInvoker(), streams.CreateCallInvoker(), renewals.CreateCallInvoker(), traffic, (Action)renewals.Dispose + streams.Dispose + calls.Dispose);
+            calls.CreateCallInvoker(), streams.CreateCallInvoker(), renewals.CreateCallInvoker(),
+            traffic, (Action)renewals.Dispose + streams.Dispose + calls.Dispose);
         if (options.TimeProvider.Control is not { } control)
             return sockets;
 
         var closed = new CancellationTokenSource();
         var link = new EndpointLink(address.Uri, traffic.Add, () => traffic.IsDown = true, closed.Token);
         return new(
-            control.Connect(link, sockets.Calls), control.Connect(link, sockets.Streams), control.Connect(link, sockets.Renewals), traffic, sockets.Close + closed.Cancel);
+            control.Connect(link, sockets.Calls), control.Connect(link, sockets.Streams),
+            control.Connect(link, sockets.Renewals), traffic, sockets.Close + closed.Cancel);
     }
 
     // No logger: gRPC would log every failed attempt as an error, even if the retry succeeds.

@@ -126,7 +126,9 @@ internal sealed class EndpointPool : IDisposable
             if (_disposed || _endpoints is not [var only] || only != failed || age < _reconnectDelay)
                 return;
             _reconnectedAt = _time.GetTimestamp();
-            _reconnectDelay = age > 4 * ReconnectDelayMax ? ReconnectDelayMin : TimeSpan.FromTicks(Math.Min(2 * _reconnectDelay.Ticks, ReconnectDelayMax.Ticks));
+            _reconnectDelay = age > 4 * ReconnectDelayMax
+                ? ReconnectDelayMin
+                : TimeSpan.FromTicks(Math.Min(2 * _reconnectDelay.Ticks, ReconnectDelayMax.Ticks));
             Volatile.Write(ref _endpoints, [Create(failed.Address.Text)]);
             Retire([failed]);
         }

@@ -71,7 +71,8 @@ internal sealed class EtcdConnection : IAsyncDisposable
     public bool IsDisposed => Volatile.Read(ref _disposed) != 0;
 
     /// <summary>The clock for deadlines, for code that accepts any implementation of the client.</summary>
-    public static TimeProvider DeadlineClockOf(IEtcdClient client) => (client.Leases as LeaseClient)?.Connection.Time.ForDeadlines ?? TimeProvider.System;
+    public static TimeProvider DeadlineClockOf(IEtcdClient client) =>
+        (client.Leases as LeaseClient)?.Connection.Time.ForDeadlines ?? TimeProvider.System;
 
     /// <inheritdoc cref="IControlledClock.TryRenew"/>
     public TimeSpan? TryRenewWithoutCall(EtcdLeaseId lease)
@@ -171,7 +172,8 @@ internal sealed class EtcdConnection : IAsyncDisposable
         {
             throw ErrorMapper.Make(new Failure
             {
-                Message = "The token provider failed: " + (ending.IsCancellationRequested ? $"it did not return within {Options.Timeout}." : e.Message),
+                Message =
+                    "The token provider failed: " + (ending.IsCancellationRequested ? $"it did not return within {Options.Timeout}." : e.Message),
                 Code = StatusCode.Unauthenticated,
                 Cause = e,
             });

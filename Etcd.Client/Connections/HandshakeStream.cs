@@ -43,7 +43,8 @@ internal sealed class HandshakeStream(Stream inner, TimeSpan patience, InboundTr
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
         _answered ? inner.WriteAsync(buffer, cancellationToken) : WriteEarlyAsync(buffer, cancellationToken);
 
-    public override Task FlushAsync(CancellationToken cancellationToken) => _answered ? inner.FlushAsync(cancellationToken) : FlushEarlyAsync(cancellationToken);
+    public override Task FlushAsync(CancellationToken cancellationToken) =>
+        _answered ? inner.FlushAsync(cancellationToken) : FlushEarlyAsync(cancellationToken);
 
     public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
@@ -141,7 +142,8 @@ internal sealed class HandshakeStream(Stream inner, TimeSpan patience, InboundTr
     {
         // Behind a TCP proxy, this is how a member refuses connections.
         traffic.IsDown = true;
-        return new((cause is null or ObjectDisposedException ? NoHandshakeException.Closed : cause.Message) + (inner is SslStream ? NoHandshakeException.CertificateHint : ""), cause);
+        string reason = cause is null or ObjectDisposedException ? NoHandshakeException.Closed : cause.Message;
+        return new(reason + (inner is SslStream ? NoHandshakeException.CertificateHint : ""), cause);
     }
 
     private async Task WaitForAnswerAsync(CancellationToken cancellation)

@@ -50,7 +50,8 @@ internal static partial class ClientLog
     [LoggerMessage(20, LogLevel.Debug, "The watch stream to {Endpoint} broke; resuming {Watches} watches: {Reason}")]
     public static partial void WatchStreamBroke(ILogger log, string endpoint, int watches, string reason);
 
-    [LoggerMessage(21, LogLevel.Debug, "A watch's reader is too slow; the watch is canceled on the server until the reader catches up, and then resumes at revision {Revision}.")]
+    [LoggerMessage(21, LogLevel.Debug, "A watch's reader is too slow; "
+        + "the watch is canceled on the server until the reader catches up, and then resumes at revision {Revision}.")]
     public static partial void WatchPaused(ILogger log, long revision);
 
     [LoggerMessage(22, LogLevel.Warning, "A watch at revision {Revision} found history compacted up to {CompactRevision}; reading its range again.")]
@@ -83,7 +84,8 @@ internal static partial class ClientLog
     [LoggerMessage(64, LogLevel.Warning, "A lock cannot be requested because of the server's limit {Limit}; retrying: {Reason}")]
     public static partial void LockRefused(ILogger log, string limit, string reason);
 
-    [LoggerMessage(70, LogLevel.Warning, "A key contains [service] literally. Only IEtcdLocks and the names of hosted elections, schedules and partitions expand it; elsewhere, write the service's name. Ignore this if you have written [[service]] in a name or a prefix.")]
+    [LoggerMessage(70, LogLevel.Warning, "A key contains [service] literally. Only IEtcdLocks and the names of hosted elections, schedules "
+        + "and partitions expand it; elsewhere, write the service's name. Ignore this if you have written [[service]] in a name or a prefix.")]
     public static partial void PlaceholderInKey(ILogger log);
 
     [LoggerMessage(EventId = 80, Message = "Failed to watch the endpoints of '{Service}'; keeping the known ones and retrying: {Reason}")]

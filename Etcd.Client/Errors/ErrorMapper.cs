@@ -138,7 +138,8 @@ internal static class ErrorMapper
             return failure;
         }
 
-        bool hasDelay = int.TryParse(trailers.GetValue(LimitTrailer.RetryAfterKey), NumberStyles.None, CultureInfo.InvariantCulture, out int milliseconds);
+        bool hasDelay =
+            int.TryParse(trailers.GetValue(LimitTrailer.RetryAfterKey), NumberStyles.None, CultureInfo.InvariantCulture, out int milliseconds);
         TimeSpan? retryAfter = hasDelay ? TimeSpan.FromMilliseconds(milliseconds) : null;
         // Only this project's server names a limit, and only for a request that it has not applied.
         return Make(Naming(failure, limit) with { RetryAfter = retryAfter, OutcomeUnknown = false });

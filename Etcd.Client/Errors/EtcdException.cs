@@ -83,7 +83,9 @@ public class EtcdException : Exception
     /// </summary>
     public string? Limit { get; }
 
-    /// <summary>How long the member asked to wait before a retry; null if it did not say. The client waits by itself if the call's timeout allows.</summary>
+    /// <summary>
+    /// How long the member asked to wait before a retry; null if it did not say. The client waits by itself if the call's timeout allows.
+    /// </summary>
     public TimeSpan? RetryAfter { get; }
 
     /// <summary>The message for spans and the client's own log.</summary>

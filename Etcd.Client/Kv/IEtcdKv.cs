@@ -131,8 +131,8 @@ public interface IEtcdKv
     ValueTask<EtcdHeader> CompactAsync(long revision, EtcdCompactOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Finds the revision that was the newest at a time, so that keys can be read as they were then. Only members of this project's server know times,
-    /// for as long as the history is kept.
+    /// Finds the revision that was the newest at a time, so that keys can be read as they were then. Only members of this project's server know
+    /// times, for as long as the history is kept.
     /// </summary>
     /// <param name="at">The time, or a revision.</param>
     /// <param name="options">Options for the call; null for the defaults.</param>

@@ -14,7 +14,10 @@ internal sealed partial class KvClient
 
         RevisionAtResponse found = await AskForTimeAsync(at.ToRequest(), options, cancellationToken).ConfigureAwait(false);
         if (found.OldestTime == 0)
-            throw Unknown("The members do not know yet when revisions were written. Give a revision instead of a time.", StatusCode.FailedPrecondition);
+        {
+            throw Unknown(
+                "The members do not know yet when revisions were written. Give a revision instead of a time.", StatusCode.FailedPrecondition);
+        }
         if (found.Revision == 0)
         {
             throw new EtcdCompactedException(new Failure
@@ -49,7 +52,8 @@ internal sealed partial class KvClient
             {
                 try
                 {
-                    return await _callExecutor.CallAtAsync(endpoint.Address.Text, RpcMethods.RevisionAt, request, options, cancellation).ConfigureAwait(false);
+                    return await _callExecutor.CallAtAsync(
+                        endpoint.Address.Text, RpcMethods.RevisionAt, request, options, cancellation).ConfigureAwait(false);
                 }
                 catch (EtcdException)
                 {

@@ -54,7 +54,8 @@ internal sealed class HedgedRenewals(EtcdConnection connection, Action<KeptLease
         Task writing = Task.CompletedTask;
         try
         {
-            (headers, CallOptions options) = await connection.CallExecutor.StreamOptionsAsync(requireLeader: true, ending.Token).ConfigureAwait(false);
+            (headers, CallOptions options) =
+                await connection.CallExecutor.StreamOptionsAsync(requireLeader: true, ending.Token).ConfigureAwait(false);
             using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
                 endpoint.Renewals.AsyncDuplexStreamingCall(RpcMethods.LeaseKeepAlive, null, options);
             writing = WriteAsync(call.RequestStream, leases, ending.Token);

@@ -178,7 +178,9 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     }
 
     private void LoseAsLate(KeptLease lease) =>
-        Lose(lease, lease.DeniedNumber == 0 ? "it could not be renewed in time" : "permission to renew it was denied: the user must be able to write all of its keys");
+        Lose(lease, lease.DeniedNumber == 0
+            ? "it could not be renewed in time"
+            : "permission to renew it was denied: the user must be able to write all of its keys");
 
     private void Lose(KeptLease lease, string reason)
     {
@@ -276,7 +278,8 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     private void Hedge(DualTimestamp now)
     {
         KeptLease[] late = [.. _leases.Values
-            .Where(lease => lease.Renewers != 0 && Math.Min(lease.RenewAt, lease.HedgeAt) <= now.Timestamp).OrderBy(static lease => lease.DeniedNumber)];
+            .Where(lease => lease.Renewers != 0 && Math.Min(lease.RenewAt, lease.HedgeAt) <= now.Timestamp)
+            .OrderBy(static lease => lease.DeniedNumber)];
         if (late.Length == 0)
             return;
         foreach (KeptLease lease in late)
@@ -338,7 +341,8 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         try
         {
             SetSession(ending);
-            (headers, CallOptions options) = await _connection.CallExecutor.StreamOptionsAsync(requireLeader: true, ending.Token).ConfigureAwait(false);
+            (headers, CallOptions options) =
+                await _connection.CallExecutor.StreamOptionsAsync(requireLeader: true, ending.Token).ConfigureAwait(false);
             endpoint = _connection.Pool.Enter(_tried);
             using CancellationTokenSource attempt = endpoint.CancelOnHang(ending.Token);
             using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
@@ -403,7 +407,9 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         lock (_gate)
         {
             // Otherwise the denied lease may be one that was dropped.
-            if (_unawaited.Count != 0 || _leases.Values.Where(static lease => lease.SentAt is not null).MinBy(static lease => lease.SendNumber) is not { } denied)
+            if (_unawaited.Count != 0)
+                return false;
+            if (_leases.Values.Where(static lease => lease.SentAt is not null).MinBy(static lease => lease.SendNumber) is not { } denied)
                 return false;
             bool isNew = denied.DeniedNumber == 0;
             denied.DeniedNumber = denied.SendNumber;

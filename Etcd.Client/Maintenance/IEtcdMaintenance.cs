@@ -41,7 +41,8 @@ public interface IEtcdMaintenance
     /// <exception cref="ArgumentException"><paramref name="endpoint"/> is null or empty.</exception>
     /// <exception cref="EtcdCompactedException">The requested revision was compacted.</exception>
     /// <exception cref="EtcdException">The requested revision does not exist yet (<c>FutureRevision</c>).</exception>
-    ValueTask<EtcdHashKv> GetHashKvAsync(string endpoint, long revision = 0, EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
+    ValueTask<EtcdHashKv> GetHashKvAsync(
+        string endpoint, long revision = 0, EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Gets a hash of everything in one member's store.</summary>
     /// <param name="endpoint">The member's address.</param>
@@ -66,7 +67,8 @@ public interface IEtcdMaintenance
     /// await snapshot.CopyToAsync(file);
     /// </code>
     /// </example>
-    ValueTask<EtcdSnapshotStream> SnapshotAsync(string? endpoint = null, EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
+    ValueTask<EtcdSnapshotStream> SnapshotAsync(
+        string? endpoint = null, EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Uploads a snapshot to all members of the running cluster, which verify it and load it alongside their current state. Clients
@@ -91,7 +93,8 @@ public interface IEtcdMaintenance
     /// EtcdRestoreResult restored = await prepared.SwitchAsync(cancellationToken: stopping);
     /// </code>
     /// </example>
-    ValueTask<EtcdPreparedRestore> PrepareRestoreAsync(Stream snapshot, EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
+    ValueTask<EtcdPreparedRestore> PrepareRestoreAsync(
+        Stream snapshot, EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Lists all active alarms.</summary>
     /// <param name="options">Options for the call; null for the defaults.</param>
@@ -110,7 +113,8 @@ public interface IEtcdMaintenance
     /// <param name="options">Options for the call; null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The alarms that were disarmed; empty if no active one matches.</returns>
-    ValueTask<IReadOnlyList<EtcdAlarm>> DisarmAlarmAsync(EtcdAlarm alarm, EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
+    ValueTask<IReadOnlyList<EtcdAlarm>> DisarmAlarmAsync(
+        EtcdAlarm alarm, EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Transfers the leadership to another member. The current leader must be among the client's endpoints, as only the leader can do this.
@@ -133,5 +137,6 @@ public interface IEtcdMaintenance
     /// The version is not a valid target (<c>WrongDowngradeVersionFormat</c>, <c>InvalidDowngradeTargetVersion</c>). A downgrade is already in
     /// progress (<c>DowngradeInProcess</c>). There is none to cancel (<c>NoInflightDowngrade</c>).
     /// </exception>
-    ValueTask<string> DowngradeAsync(EtcdDowngradeAction action, string version = "", EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
+    ValueTask<string> DowngradeAsync(
+        EtcdDowngradeAction action, string version = "", EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
 }

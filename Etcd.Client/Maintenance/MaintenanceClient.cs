@@ -100,7 +100,10 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
                 (alarm.MemberId == 0 || active.MemberId == alarm.MemberId) && (alarm.Type == EtcdAlarmType.None || active.Type == alarm.Type));
         var disarmed = new List<EtcdAlarm>();
         foreach (EtcdAlarm match in matches)
-            disarmed.AddRange(await AlarmAsync(RpcMethods.Alarm, AlarmRequest.Types.AlarmAction.Deactivate, match, options, cancellationToken).ConfigureAwait(false));
+        {
+            disarmed.AddRange(await AlarmAsync(
+                RpcMethods.Alarm, AlarmRequest.Types.AlarmAction.Deactivate, match, options, cancellationToken).ConfigureAwait(false));
+        }
         return disarmed;
     }
 
@@ -112,7 +115,8 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
             try
             {
                 var request = new MoveLeaderRequest { TargetID = memberId };
-                await _callExecutor.CallAtAsync(endpoint.Address.Text, RpcMethods.MoveLeader, request, options, cancellationToken).ConfigureAwait(false);
+                await _callExecutor.CallAtAsync(endpoint.Address.Text, RpcMethods.MoveLeader, request, options, cancellationToken)
+                    .ConfigureAwait(false);
                 return;
             }
             catch (EtcdException e) when (e.ErrorId == EtcdErrorId.NotLeader || (e.Advice == RetryAdvice.Always && !e.OutcomeUnknown))

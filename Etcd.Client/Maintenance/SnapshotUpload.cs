@@ -29,7 +29,8 @@ internal sealed class SnapshotUpload(Stream snapshot, DateTime deadline) : CallS
         if (!await TryReadAsync(BeginAsync, options.CancellationToken).ConfigureAwait(false))
             return null;
 
-        using AsyncClientStreamingCall<PrepareRequest, PrepareResponse> call = endpoint.Streams.AsyncClientStreamingCall(RpcMethods.PrepareRestore, null, options);
+        using AsyncClientStreamingCall<PrepareRequest, PrepareResponse> call =
+            endpoint.Streams.AsyncClientStreamingCall(RpcMethods.PrepareRestore, null, options);
         var request = new PrepareRequest { TotalBytes = snapshot.CanSeek ? (ulong)Math.Max(0, snapshot.Length - _start) : 0 };
         while (_pieceBytes > 0)
         {

@@ -23,7 +23,8 @@ internal sealed class StagedRestore(EtcdConnection connection, ulong id, long re
         _isOver = true;
         try
         {
-            await connection.CallExecutor.CallAsync(RpcMethods.DiscardRestore, new DiscardRequest { Id = id }, null, CancellationToken.None).ConfigureAwait(false);
+            await connection.CallExecutor.CallAsync(
+                RpcMethods.DiscardRestore, new DiscardRequest { Id = id }, null, CancellationToken.None).ConfigureAwait(false);
         }
         catch (Exception e) when (e is EtcdException or ObjectDisposedException)
         {
@@ -34,7 +35,8 @@ internal sealed class StagedRestore(EtcdConnection connection, ulong id, long re
             await _schedules.WriteBackAsync(revisionBefore).ConfigureAwait(false);
     }
 
-    public static async ValueTask<EtcdPreparedRestore> CreateAsync(EtcdConnection connection, PrepareResponse response, CancellationToken cancellation)
+    public static async ValueTask<EtcdPreparedRestore> CreateAsync(
+        EtcdConnection connection, PrepareResponse response, CancellationToken cancellation)
     {
         var header = EtcdHeader.From(response.Header);
         var staged = new StagedRestore(connection, response.Id, header.Revision);
@@ -55,7 +57,9 @@ internal sealed class StagedRestore(EtcdConnection connection, ulong id, long re
     /// limit.
     /// </summary>
     public static EtcdCallOptions WithoutTimeout(EtcdCallOptions? options) =>
-        options is null ? new EtcdCallOptions { Timeout = Timeout.InfiniteTimeSpan } : options with { Timeout = options.Timeout ?? Timeout.InfiniteTimeSpan };
+        options is null
+            ? new EtcdCallOptions { Timeout = Timeout.InfiniteTimeSpan }
+            : options with { Timeout = options.Timeout ?? Timeout.InfiniteTimeSpan };
 
     public async ValueTask<EtcdRestoreResult> SwitchAsync(bool keepsLeases, EtcdCallOptions? options, CancellationToken cancellation)
     {

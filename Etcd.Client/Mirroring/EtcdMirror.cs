@@ -74,7 +74,8 @@ public sealed class EtcdMirror
     }
 
     /// <summary>Joins the revisions that have already arrived, so that they share a round trip to the destination.</summary>
-    private async IAsyncEnumerable<(EtcdWatchBatch Last, List<EtcdWatchEvent> Changes)> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<(EtcdWatchBatch Last, List<EtcdWatchEvent> Changes)> ReadAsync(
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         using var ending = new CancellationTokenSource();
         var options = new EtcdWatchOptions { OnCompaction = EtcdCompactionPolicy.ListAgain, ReportProgress = true };
@@ -93,7 +94,8 @@ public sealed class EtcdMirror
                     changes.AddRange(last.Events);
                     next = batches.MoveNextAsync().AsTask();
                 }
-                while (last.Kind != EtcdWatchBatchKind.Snapshot && next is { IsCompletedSuccessfully: true, Result: true } && MayJoin(changes, batches.Current));
+                while (last.Kind != EtcdWatchBatchKind.Snapshot
+                    && next is { IsCompletedSuccessfully: true, Result: true } && MayJoin(changes, batches.Current));
 
                 yield return (last, changes);
             }

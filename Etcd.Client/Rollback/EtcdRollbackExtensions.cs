@@ -35,7 +35,8 @@ public static class EtcdRollbackExtensions
     /// </code>
     /// </example>
     public static async ValueTask<EtcdRollbackResult> RollbackAsync(
-        this IEtcdClient client, EtcdRange range, EtcdPointInTime to, EtcdRollbackOptions? options = null, CancellationToken cancellationToken = default)
+        this IEtcdClient client, EtcdRange range, EtcdPointInTime to,
+        EtcdRollbackOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
         options = Checked(options);

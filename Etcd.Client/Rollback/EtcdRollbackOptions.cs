@@ -37,8 +37,8 @@ public sealed record EtcdRollbackOptions : EtcdCallOptions
     public IProgress<EtcdRollbackChange>? Progress { get; init; }
 
     /// <summary>
-    /// Whether to leave <see cref="EtcdRollbackResult.Restored"/> and <see cref="EtcdRollbackResult.Deleted"/> empty and only count, so that a rollback
-    /// of very many keys needs little memory. False by default.
+    /// Whether to leave <see cref="EtcdRollbackResult.Restored"/> and <see cref="EtcdRollbackResult.Deleted"/> empty and only count, so that a
+    /// rollback of very many keys needs little memory. False by default.
     /// </summary>
     public bool CountOnly { get; init; }
 

@@ -26,7 +26,8 @@ internal sealed class RollbackComparison(IEtcdClient client, EtcdRange range, Et
         options.FromRevision is { } from && from != now ? MergeAsync(from, then, now, cancellation) : FindAllAsync(then, now, cancellation);
 
     /// <summary>A three-way merge: writes only what differs between <paramref name="from"/> and the target, and has not changed again.</summary>
-    private async IAsyncEnumerable<EtcdRollbackChange> MergeAsync(long from, long then, long now, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<EtcdRollbackChange> MergeAsync(
+        long from, long then, long now, [EnumeratorCancellation] CancellationToken cancellation)
     {
         IAsyncEnumerator<EtcdKeyValue> basis = _reader.ReadAsync(from, cancellation).GetAsyncEnumerator(cancellation);
         await using ConfiguredAsyncDisposable basisEnd = basis.ConfigureAwait(false);
@@ -54,7 +55,8 @@ internal sealed class RollbackComparison(IEtcdClient client, EtcdRange range, Et
             EtcdKeyValue? expected = next?.Key == change.Key ? next : null;
             bool isSkipped = change.Action is EtcdRollbackAction.LeaveOut or EtcdRollbackAction.KeepLeased;
             // A key may have been restored without its lease.
-            bool isAsExpected = change.Now?.Value == expected?.Value && (change.Now is { Lease.IsNone: true } || change.Now?.Lease == expected?.Lease);
+            bool isAsExpected =
+                change.Now?.Value == expected?.Value && (change.Now is { Lease.IsNone: true } || change.Now?.Lease == expected?.Lease);
             bool isWanted = (change.Then?.Value, change.Then?.Lease) != (expected?.Value, expected?.Lease);
             if (isSkipped || isWanted)
                 yield return isSkipped || isAsExpected ? change : change with { Action = EtcdRollbackAction.Keep };

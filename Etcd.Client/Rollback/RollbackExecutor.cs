@@ -44,8 +44,8 @@ internal sealed class RollbackExecutor(IEtcdClient client, EtcdRange range, Etcd
         _revision = Math.Max(_revision, now);
         try
         {
-            await foreach (List<EtcdRollbackChange> part in PartsAsync(held?.ToAsyncEnumerable() ?? _comparison.CompareAsync(revision, now, cancellation))
-                .ConfigureAwait(false))
+            IAsyncEnumerable<EtcdRollbackChange> differences = held?.ToAsyncEnumerable() ?? _comparison.CompareAsync(revision, now, cancellation);
+            await foreach (List<EtcdRollbackChange> part in PartsAsync(differences).ConfigureAwait(false))
             {
                 cancellation.ThrowIfCancellationRequested();
                 await WriteAsync(part, result).ConfigureAwait(false);
@@ -192,7 +192,8 @@ internal sealed class RollbackExecutor(IEtcdClient client, EtcdRange range, Etcd
             {
                 throw new EtcdException(new Failure
                 {
-                    Message = $"The rollback writes about {bytes} bytes, but member {member.Name} has only {Math.Max(0, left)} bytes of its quota left. "
+                    Message =
+                        $"The rollback writes about {bytes} bytes, but member {member.Name} has only {Math.Max(0, left)} bytes of its quota left. "
                         + "Nothing was changed.",
                     Code = Grpc.Core.StatusCode.ResourceExhausted,
                     ErrorId = EtcdErrorId.NoSpace,
@@ -237,7 +238,8 @@ internal sealed class RollbackExecutor(IEtcdClient client, EtcdRange range, Etcd
                 foreach (EtcdRollbackChange change in writes)
                 {
                     bool isWritten = written.Contains(change.Key);
-                    Report(change, isWritten, isWritten ? null : await client.Kv.GetAsync(change.Key, null, cancellation).ConfigureAwait(false), result);
+                    Report(
+                        change, isWritten, isWritten ? null : await client.Kv.GetAsync(change.Key, null, cancellation).ConfigureAwait(false), result);
                 }
 
                 return;

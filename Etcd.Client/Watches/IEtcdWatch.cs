@@ -67,7 +67,8 @@ public interface IEtcdWatch
     /// }
     /// </code>
     /// </example>
-    IAsyncEnumerable<EtcdWatchBatch> GetThenWatchAsync(EtcdRange range, EtcdWatchOptions? options = null, CancellationToken cancellationToken = default);
+    IAsyncEnumerable<EtcdWatchBatch> GetThenWatchAsync(
+        EtcdRange range, EtcdWatchOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Starts a watch and returns once a member has accepted it, so that every later write is reported.</summary>
     /// <param name="range">The keys.</param>

@@ -54,7 +54,8 @@ internal sealed class Substream
     public long StreamStart { get; set; }
 
     /// <summary>
-    /// Whether it is being created again on the same stream. Its reader is not told: many take that for a reconnect, and watch anew. Owned by the hub.
+    /// Whether it is being created again on the same stream. Its reader is not told: many take that for a reconnect, and watch anew. Owned by the
+    /// hub.
     /// </summary>
     public bool IsRecreated { get; set; }
 

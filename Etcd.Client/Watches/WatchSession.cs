@@ -38,7 +38,8 @@ internal sealed class WatchSession(CancellationTokenSource ending)
 
     /// <summary>Creates a watch on the server.</summary>
     /// <param name="substream">The watch.</param>
-    /// <param name="request">The number of the request, which the server is asked to use as the watch's id. Each is higher than the one before.</param>
+    /// <param name="request">The number of the request, which the server is asked to use as the watch's id. Each is higher than the one
+    /// before.</param>
     /// <param name="start">A revision before the one at which the watch resumes; null for that one.</param>
     public void Create(Substream substream, long request, long? start = null)
     {

@@ -69,7 +69,8 @@ public static class EtcdWorkExtensions
     /// <summary>Skips a schedule's occurrences until it is resumed. Runs in progress continue, repeats wait, and triggers still work.</summary>
     /// <returns>Null if there is no such schedule.</returns>
     /// <exception cref="EtcdException">The schedule's state is corrupt, or the request failed.</exception>
-    public static ValueTask<EtcdScheduleChange?> PauseScheduleAsync(this IEtcdClient client, string name, CancellationToken cancellationToken = default)
+    public static ValueTask<EtcdScheduleChange?> PauseScheduleAsync(
+        this IEtcdClient client, string name, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -81,7 +82,8 @@ public static class EtcdWorkExtensions
     /// </summary>
     /// <returns>Null if there is no such schedule.</returns>
     /// <exception cref="EtcdException">The schedule's state is corrupt, or the request failed.</exception>
-    public static ValueTask<EtcdScheduleChange?> ResumeScheduleAsync(this IEtcdClient client, string name, CancellationToken cancellationToken = default)
+    public static ValueTask<EtcdScheduleChange?> ResumeScheduleAsync(
+        this IEtcdClient client, string name, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);

@@ -19,11 +19,13 @@ internal sealed class ScheduleKeySnapshot(SchedulePrefix folder, IReadOnlyList<E
         History.Select(static key => WorkJson.Read(key, WorkJson.Default.EtcdScheduleRun)).OfType<EtcdScheduleRun>();
 
     private DateTimeOffset? LastTriggered => State is { } state
-        ? Outcomes.Concat(state.Running.Values).Append(state.LastRun).Where(static run => run is { IsTriggered: true }).Max(static run => run?.Started)
+        ? Outcomes.Concat(state.Running.Values).Append(state.LastRun)
+            .Where(static run => run is { IsTriggered: true }).Max(static run => run?.Started)
         : null;
 
     public EtcdTxn IfUnchanged() =>
-        new EtcdTxn().If([.. new[] { folder.State, folder.Pause, folder.Trigger }.Select(key => EtcdCompare.ModRevision(key).EqualTo(RevisionOf(key)))]);
+        new EtcdTxn()
+            .If([.. new[] { folder.State, folder.Pause, folder.Trigger }.Select(key => EtcdCompare.ModRevision(key).EqualTo(RevisionOf(key)))]);
 
     public IEnumerable<EtcdOp> WriteOver(ScheduleKeySnapshot found, long switched)
     {
@@ -31,7 +33,8 @@ internal sealed class ScheduleKeySnapshot(SchedulePrefix folder, IReadOnlyList<E
         bool isRewound = order > 0 || (order == 0 && found.RevisionOf(folder.State) <= switched);
         // Write back only the newest history. Only instances trim it, so repeated restores would otherwise exceed the size of a
         // transaction.
-        foreach (EtcdKeyValue key in keys.Where(key => key.Lease.IsNone && key.Key != folder.Trigger).Except(History.SkipLast(ScheduleKeys.HistoryMax)))
+        IEnumerable<EtcdKeyValue> olderHistory = History.SkipLast(ScheduleKeys.HistoryMax);
+        foreach (EtcdKeyValue key in keys.Where(key => key.Lease.IsNone && key.Key != folder.Trigger).Except(olderHistory))
         {
             if (key.Key == folder.Pause ? Pause.Serial > found.Pause.Serial : isRewound)
                 yield return EtcdOp.Put(key.Key, key.Value);
@@ -55,7 +58,8 @@ internal sealed class ScheduleKeySnapshot(SchedulePrefix folder, IReadOnlyList<E
     /// now, but it keeps the snapshot's history.
     /// </summary>
     public bool BeginsAfter(ScheduleKeySnapshot found) => Summary?.Since is { } since
-        && (found.State?.Next < since || (History.Count() < ScheduleKeys.HistoryMax && found.Outcomes.Except(Outcomes).Any(run => run.Started < since)));
+        && (found.State?.Next < since
+            || (History.Count() < ScheduleKeys.HistoryMax && found.Outcomes.Except(Outcomes).Any(run => run.Started < since)));
 
     // The state is written because its revision guards the summary.
     public IEnumerable<EtcdOp> MarkRestored(DateTimeOffset now) => State is null ? [] :

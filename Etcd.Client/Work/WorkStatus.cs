@@ -22,11 +22,13 @@ internal static class WorkStatus
     private static EtcdPartitionGroupStatus PartitionGroup(string name, string set, Dictionary<EtcdKey, EtcdKeyValue> found)
     {
         var keys = new PartitionKeys(name, set);
-        PartitionMember[] members = [.. Leased(found, keys.Members).Select(static key => WorkJson.Read(key, WorkJson.Default.PartitionMember)).OfType<PartitionMember>()];
+        PartitionMember[] members =
+            [.. Leased(found, keys.Members).Select(static key => WorkJson.Read(key, WorkJson.Default.PartitionMember)).OfType<PartitionMember>()];
         // While the last instance shuts down, only its owner keys still have the partitions' names.
-        IEnumerable<string> names = int.TryParse(set, NumberStyles.None, CultureInfo.InvariantCulture, out int count) && count <= PartitionKeys.PartitionsMax
-            ? Enumerable.Range(0, count).Select(static number => number.ToString(CultureInfo.InvariantCulture))
-            : members.FirstOrDefault()?.Names ?? Leased(found, keys.Owner("")).Select(static key => key.Key.ToString().Split('/', 5)[4]);
+        IEnumerable<string> names =
+            int.TryParse(set, NumberStyles.None, CultureInfo.InvariantCulture, out int count) && count <= PartitionKeys.PartitionsMax
+                ? Enumerable.Range(0, count).Select(static number => number.ToString(CultureInfo.InvariantCulture))
+                : members.FirstOrDefault()?.Names ?? Leased(found, keys.Owner("")).Select(static key => key.Key.ToString().Split('/', 5)[4]);
         return new EtcdPartitionGroupStatus
         {
             Name = name,
@@ -59,11 +61,13 @@ internal static class WorkStatus
         // If the last instance crashed, none has recorded it yet.
         EtcdScheduleRun[] crashed = [.. state?.Running.Where(run => !found.ContainsKey(run.Key)).Select(static run => run.Value) ?? []];
         EtcdScheduleRun[] history = [.. crashed.Select(static run => run with { Result = EtcdRunResult.Unknown })
-            .Concat(found.Values.Where(key => key.Key.StartsWith(keys.History)).Select(static key => WorkJson.Read(key, WorkJson.Default.EtcdScheduleRun)))
+            .Concat(found.Values.Where(key => key.Key.StartsWith(keys.History))
+                .Select(static key => WorkJson.Read(key, WorkJson.Default.EtcdScheduleRun)))
             .OfType<EtcdScheduleRun>().DistinctBy(keys.Outcome).OrderByDescending(static run => run.Occurrence).Take(ScheduleKeys.HistoryMax)];
         EtcdScheduleRun? last = crashed is [var first, ..] ? first with { Result = EtcdRunResult.Interrupted } : state?.LastRun;
         ScheduleSummary? summary = WorkJson.Read(found.GetValueOrDefault(keys.Summary), WorkJson.Default.ScheduleSummary);
-        ScheduleMember[] members = [.. Leased(found, keys.Members).Select(static key => WorkJson.Read(key, WorkJson.Default.ScheduleMember)).OfType<ScheduleMember>()];
+        ScheduleMember[] members =
+            [.. Leased(found, keys.Members).Select(static key => WorkJson.Read(key, WorkJson.Default.ScheduleMember)).OfType<ScheduleMember>()];
         return new EtcdScheduleStatus
         {
             Name = name,
@@ -73,7 +77,8 @@ internal static class WorkStatus
             Clash = WorkMember.FindClash(found.Values),
             History = history,
             LastSuccess = Enumerable.Max([summary?.LastSuccess, last is { Result: EtcdRunResult.Succeeded } ? last.Ended : null]),
-            Running = [.. Leased(found, keys.Runs).Select(static key => WorkJson.Read(key, WorkJson.Default.EtcdScheduleRun)).OfType<EtcdScheduleRun>()],
+            Running =
+                [.. Leased(found, keys.Runs).Select(static key => WorkJson.Read(key, WorkJson.Default.EtcdScheduleRun)).OfType<EtcdScheduleRun>()],
             LastRun = history.FirstOrDefault(run => run.Result == EtcdRunResult.Cancelled && run.Occurrence == last?.Occurrence) ?? last,
             Repeats = state?.Repeats ?? [],
             LastOccurrence = state?.Last,

@@ -16,7 +16,8 @@ internal sealed class EtcdConfigurationHealthCheck(IServiceProvider services) : 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         IConfigurationProvider[] providers = [.. HostConnection.ProvidersOf(services)];
-        List<string> problems = [.. providers.OfType<UnconnectedProvider>().Select(static provider => $"{provider.Name}: no connection string is set")];
+        List<string> problems =
+            [.. providers.OfType<UnconnectedProvider>().Select(static provider => $"{provider.Name}: no connection string is set")];
         List<string> limitations = providers.Length == 0 ? [NoProvider] : [];
         var data = new Dictionary<string, object>();
         string? note = null;
@@ -53,10 +54,14 @@ internal sealed class EtcdConfigurationHealthCheck(IServiceProvider services) : 
             ? $"this instance started with the candidate of rollout {id}, which was not committed. Restart it"
             : null,
         provider.Components.Outage.Refusal is { } reason ? $"changes are not followed: {reason}" : null,
-        provider.Components.Port.State is { HasFailedListener: true, OptionsFailure: null } ? "a change listener has thrown, so others may have missed the change" : null,
+        provider.Components.Port.State is { HasFailedListener: true, OptionsFailure: null }
+            ? "a change listener has thrown, so others may have missed the change"
+            : null,
         provider.Components.Backup?.File.Failure,
         provider.Components.Reporter?.Refusal is { } refusal ? $"its status cannot be reported: {refusal}" : null,
         // Every change waits for a moment, while it is parsed and validated.
-        provider.Status is { State: EtcdConfigurationState.Behind, Age: { TotalSeconds: >= 1 } age } ? $"a newer revision has been waiting for the application for {age}" : null,
+        provider.Status is { State: EtcdConfigurationState.Behind, Age: { TotalSeconds: >= 1 } age }
+            ? $"a newer revision has been waiting for the application for {age}"
+            : null,
     ];
 }

@@ -159,7 +159,8 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
 
     /// <summary>Describes the selected keys and whether they are required.</summary>
     public override string ToString() =>
-        $"{nameof(EtcdConfigurationProvider)} for {string.Join(", ", Components.Options.Selections)} ({(Components.Options.Optional ? "Optional" : "Required")})";
+        $"{nameof(EtcdConfigurationProvider)} for {string.Join(", ", Components.Options.Selections)} "
+            + $"({(Components.Options.Optional ? "Optional" : "Required")})";
 
     /// <summary>Ends the watch and the client in the background. The settings stay readable but no longer change.</summary>
     public void Dispose() => _ = _ended.Value;

@@ -24,11 +24,13 @@ internal sealed class HostConnection(IServiceProvider services, HostValidation v
     /// <summary>How often a provider has fallen back to other settings while the host was built. Options from before that are outdated.</summary>
     public int Fallbacks { get; private set; }
 
-    public bool HasOverlay => Array.Exists(sources, static source => source.Connected is EtcdConfigurationProvider { Components.Port.MayShowOverlay: true });
+    public bool HasOverlay =>
+        Array.Exists(sources, static source => source.Connected is EtcdConfigurationProvider { Components.Port.MayShowOverlay: true });
 
     /// <summary>The host's etcd providers, including registered ones that another source wraps.</summary>
     public static IEnumerable<IConfigurationProvider> ProvidersOf(IServiceProvider services) =>
-        OtherSources.Flatten(services.GetService<IConfiguration>()).Where(static provider => provider is EtcdConfigurationProvider or UnconnectedProvider)
+        OtherSources.Flatten(services.GetService<IConfiguration>())
+            .Where(static provider => provider is EtcdConfigurationProvider or UnconnectedProvider)
             .Union(services.GetServices<SourceRegistration>().Select(static source => source.Connected).OfType<IConfigurationProvider>());
 
     /// <summary>The line that registers a plain source; null for any.</summary>
@@ -36,8 +38,10 @@ internal sealed class HostConnection(IServiceProvider services, HostValidation v
     {
         string prefixes = string.Join(", ", source?.Selections.Where(static s => !s.IsSingle).Select(static s => $"\"{s.Name}\"") ?? ["\"config/\""]);
         string reports = source?.ReportAs is { } service ? $" settings.ReportStatus = true; settings.ServiceName = \"{service}\";" : "";
-        return "Add the package Etcd.Configuration.Hosting, and replace Configuration.AddEtcd with this line, which connects to ConnectionStrings:etcd: "
-            + $"builder.AddEtcdConfiguration(\"etcd\", settings => {{ settings.Prefixes = [{prefixes}];{reports} }}); A third argument configures the source.";
+        return "Add the package Etcd.Configuration.Hosting, "
+            + "and replace Configuration.AddEtcd with this line, which connects to ConnectionStrings:etcd: "
+            + $"builder.AddEtcdConfiguration(\"etcd\", settings => {{ settings.Prefixes = [{prefixes}];{reports} }}); "
+            + "A third argument configures the source.";
     }
 
     public static void AddTo(IServiceCollection registrations, EtcdConfigurationSource source)
@@ -52,7 +56,8 @@ internal sealed class HostConnection(IServiceProvider services, HostValidation v
     public static void AddTo(IServiceCollection registrations)
     {
         registrations.TryAddSingleton<HostHealth>();
-        registrations.TryAddSingleton(services => new HostConnection(services, new(services, registrations), [.. services.GetServices<SourceRegistration>()]));
+        registrations.TryAddSingleton(
+            services => new HostConnection(services, new(services, registrations), [.. services.GetServices<SourceRegistration>()]));
         TrackedOptions.AddTo(registrations);
     }
 
@@ -109,7 +114,10 @@ internal sealed class HostConnection(IServiceProvider services, HostValidation v
             EtcdConfigurationSource? plain = ProvidersOf(services).OfType<EtcdConfigurationProvider>()
                 .Select(static provider => provider.Components.Source).FirstOrDefault(static s => s.Registration is null);
             if (plain is not null || (sources.Length == 0 && !ProvidersOf(services).Any()))
-                throw new InvalidOperationException("ValidateEtcdConfiguration needs the host's registration for every source from etcd. " + AdviceFor(plain));
+            {
+                throw new InvalidOperationException(
+                    "ValidateEtcdConfiguration needs the host's registration for every source from etcd. " + AdviceFor(plain));
+            }
         }
 
         HostLogging.Connect(services);

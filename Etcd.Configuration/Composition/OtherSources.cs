@@ -17,7 +17,8 @@ internal sealed class OtherSources(IConfigurationProvider provider, IConfigurati
 
     /// <summary>The providers of a configuration, with those of chained configurations in their place.</summary>
     public static IEnumerable<IConfigurationProvider> Flatten(IConfiguration? configuration) => (configuration as IConfigurationRoot)?.Providers
-        .SelectMany(static other => other is ChainedConfigurationProvider { Configuration: IConfigurationRoot inner } ? Flatten(inner) : [other]) ?? [];
+        .SelectMany(static other => other is ChainedConfigurationProvider { Configuration: IConfigurationRoot inner } ? Flatten(inner) : [other])
+            ?? [];
 
     /// <summary>Takes the host's configuration, which has all sources.</summary>
     public void Complete(IConfiguration whole) => _whole = whole as IConfigurationRoot;

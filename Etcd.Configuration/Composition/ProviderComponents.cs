@@ -69,7 +69,10 @@ internal sealed class ProviderComponents : IAsyncDisposable
             Reads.Changed += Reporter.Refresh;
             observers.AddRange(effects, Reporter);
             if (source.ReloadOnChange)
-                observers.Add(Rollouts = new(_client, Options.Layers, new(Port, Options, reader, factory, Validator, Callbacks, log), Reporter, effects, source, log));
+            {
+                observers.Add(Rollouts = new(
+                    _client, Options.Layers, new(Port, Options, reader, factory, Validator, Callbacks, log), Reporter, effects, source, log));
+            }
         }
 
         // A provider that is built after the host is never validated, and so could not be judged.
@@ -179,7 +182,10 @@ internal sealed class ProviderComponents : IAsyncDisposable
         await _stopping.CancelAsync().ConfigureAwait(false);
         Port.Close();
         if (await Callbacks.EndsSoonAsync().ConfigureAwait(false))
-            await Task.WhenAll(_loop, _following.IsValueCreated ? _following.Value : Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        {
+            await Task.WhenAll(_loop, _following.IsValueCreated ? _following.Value : Task.CompletedTask)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
         await StopReportingAsync().ConfigureAwait(false);
         await _client.DisposeAsync().ConfigureAwait(false);
     }

@@ -39,5 +39,6 @@ internal sealed class SourceRegistration
 
     /// <summary>Finds the host's provider. A source that wraps others, for example to resolve placeholders, has built it last.</summary>
     public IConfigurationProvider? FindIn(IConfiguration configuration) =>
-        OtherSources.Flatten(configuration).LastOrDefault(found => (found as EtcdConfigurationProvider)?.Components.Source.Registration == this) ?? _latest;
+        OtherSources.Flatten(configuration).LastOrDefault(found => (found as EtcdConfigurationProvider)?.Components.Source.Registration == this)
+            ?? _latest;
 }

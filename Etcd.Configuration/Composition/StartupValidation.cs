@@ -28,7 +28,8 @@ internal sealed class StartupValidation(ProviderComponents components, IApplicat
     private async Task<ExamineResult?> ConfirmAsync(IReloadContext context)
     {
         var none = SettingsSnapshot.Empty();
-        (IReadOnlyList<OptionsFailure> failures, (SettingsSnapshot, EtcdConfigurationException)? fallback) = await FindFallbackAsync(context).ConfigureAwait(false);
+        (IReadOnlyList<OptionsFailure> failures, (SettingsSnapshot, EtcdConfigurationException)? fallback) =
+            await FindFallbackAsync(context).ConfigureAwait(false);
 
         if (context.State.InitialOverlay is { } initial && await BlameCandidateAsync(failures, context).ConfigureAwait(false) is { } cause)
         {
@@ -37,12 +38,14 @@ internal sealed class StartupValidation(ProviderComponents components, IApplicat
         }
 
         // Advisory failures are only logged, because an application that already runs with them must still be able to start.
-        foreach (string advice in failures.Where(static f => f is { IsAdvisory: true, InvolvesEtcd: true }).Select(f => f.Describe(none).Message).Distinct())
+        IEnumerable<OptionsFailure> advisory = failures.Where(static f => f is { IsAdvisory: true, InvolvesEtcd: true });
+        foreach (string advice in advisory.Select(f => f.Describe(none).Message).Distinct())
             ConfigurationLog.StartsInSpiteOf(components.Log, advice);
 
         if (await _validator.BlameAsync(check, [.. failures.Where(static f => !f.IsAdvisory)], none, context).ConfigureAwait(false) is { } invalid)
         {
-            if (!await context.CallAsync("OnLoadException", () => application.Ignores(invalid, isReload: false, byDefault: false)).ConfigureAwait(false))
+            bool IsIgnored() => application.Ignores(invalid, isReload: false, byDefault: false);
+            if (!await context.CallAsync("OnLoadException", IsIgnored).ConfigureAwait(false))
             {
                 // The provider may live on, and must then neither save nor report.
                 _refusal = invalid;
@@ -59,7 +62,8 @@ internal sealed class StartupValidation(ProviderComponents components, IApplicat
     // A candidate is a change, so unlike stored settings it is also refused for the advisory failures that it causes.
     private async Task<EtcdConfigurationException?> BlameCandidateAsync(IReadOnlyList<OptionsFailure> failures, IReloadContext context) =>
         failures.Count == 0 ? null
-        : await _validator.BlameAsync(check, failures, await components.Earlier.BuildStoredAsync(context).ConfigureAwait(false), context).ConfigureAwait(false);
+        : await _validator.BlameAsync(
+            check, failures, await components.Earlier.BuildStoredAsync(context).ConfigureAwait(false), context).ConfigureAwait(false);
 
     private async Task<Outcome> FindFallbackAsync(IReloadContext context)
     {

@@ -42,11 +42,13 @@ internal static class TrackedOptions
     }
 
     private sealed class Factory<[DynamicallyAccessedMembers(Constructor)] T>(
-        HostConnection host, IEnumerable<IConfigureOptions<T>> setups, IEnumerable<IPostConfigureOptions<T>> postSetups, IEnumerable<IValidateOptions<T>> validators)
+        HostConnection host, IEnumerable<IConfigureOptions<T>> setups,
+        IEnumerable<IPostConfigureOptions<T>> postSetups, IEnumerable<IValidateOptions<T>> validators)
         : IOptionsFactory<T>
         where T : class
     {
-        private readonly OptionsFactory<T> _inner = new(setups, postSetups, validators.Select(static v => v is IAsyncValidateOptions<T> a ? new Awaited<T>(a) : v));
+        private readonly OptionsFactory<T> _inner =
+            new(setups, postSetups, validators.Select(static v => v is IAsyncValidateOptions<T> a ? new Awaited<T>(a) : v));
 
         // The services below have already begun the scope. They may also be calling a factory of the application.
         public T Create(string name) => ReadScope.Current?.Reader?.Options is { } building && building.Type == typeof(T) && building.Name == name
@@ -96,7 +98,8 @@ internal static class TrackedOptions
         : OptionsManager<T>(new SnapshotFactory<T>(host, factory))
         where T : class;
 
-    private sealed class SnapshotFactory<[DynamicallyAccessedMembers(Constructor)] T>(HostConnection host, IOptionsFactory<T> factory) : IOptionsFactory<T>
+    private sealed class SnapshotFactory<[DynamicallyAccessedMembers(Constructor)] T>(HostConnection host, IOptionsFactory<T> factory)
+        : IOptionsFactory<T>
         where T : class
     {
         public T Create(string name) => Build(host, ReaderKind.Snapshot, name, () => factory.Create(name));
@@ -110,7 +113,9 @@ internal static class TrackedOptions
         public T GetOrAdd(string? name, Func<T> createOptions)
         {
             name ??= Options.DefaultName;
-            return ValidationScope.IsRunning ? createOptions() : (_instances.TryGetValue(name, out Lazy<T>? known) ? known : Add(name, createOptions)).Value;
+            return ValidationScope.IsRunning
+                ? createOptions()
+                : (_instances.TryGetValue(name, out Lazy<T>? known) ? known : Add(name, createOptions)).Value;
         }
 
         public bool TryAdd(string? name, T options) => _instances.TryAdd(name ?? Options.DefaultName, new(options));
@@ -127,6 +132,7 @@ internal static class TrackedOptions
                 TryRemove(name);
         }
 
-        private Lazy<T> Add(string name, Func<T> create) => _instances.GetOrAdd(name, new Lazy<T>(() => Build(host, ReaderKind.Monitor, name, create)));
+        private Lazy<T> Add(string name, Func<T> create) =>
+            _instances.GetOrAdd(name, new Lazy<T>(() => Build(host, ReaderKind.Monitor, name, create)));
     }
 }

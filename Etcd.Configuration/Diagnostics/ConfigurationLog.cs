@@ -10,7 +10,8 @@ namespace Etcd.Configuration.Diagnostics;
 /// </summary>
 internal static partial class ConfigurationLog
 {
-    [LoggerMessage(2, LogLevel.Warning, "The configuration could not be loaded from etcd; still using {Count} settings ({Origin}, revision {Revision}): {Reason}")]
+    [LoggerMessage(2, LogLevel.Warning, "The configuration could not be loaded from etcd; "
+        + "still using {Count} settings ({Origin}, revision {Revision}): {Reason}")]
     public static partial void LoadFailed(ILogger log, int count, EtcdConfigurationOrigin origin, long revision, string reason);
 
     [LoggerMessage(3, LogLevel.Warning, "The watch of the configuration failed; keeping the current settings and retrying: {Reason}")]
@@ -25,7 +26,8 @@ internal static partial class ConfigurationLog
     [LoggerMessage(6, LogLevel.Error, "The application failed to handle a change of its configuration.")]
     public static partial void ListenerFailed(ILogger log, Exception error);
 
-    [LoggerMessage(7, LogLevel.Warning, "The data of etcd was replaced. Reading the configuration again, and keeping the current settings until all of them exist.")]
+    [LoggerMessage(7, LogLevel.Warning, "The data of etcd was replaced. "
+        + "Reading the configuration again, and keeping the current settings until all of them exist.")]
     public static partial void StoreReplaced(ILogger log, Exception replacement);
 
     [LoggerMessage(8, LogLevel.Warning, "Switched to the configuration in the new data, at revision {Revision}.")]
@@ -56,7 +58,8 @@ internal static partial class ConfigurationLog
     [LoggerMessage(15, LogLevel.Warning, "The key '{Key}' is not a valid feature flag: {Rule}.")]
     public static partial void InvalidFlag(ILogger log, string key, string rule);
 
-    [LoggerMessage(16, LogLevel.Error, "{What} of the application has not returned for {Time}. No further change of the configuration is applied until it does.")]
+    [LoggerMessage(16, LogLevel.Error, "{What} of the application has not returned for {Time}. "
+        + "No further change of the configuration is applied until it does.")]
     public static partial void Blocked(ILogger log, string what, TimeSpan time);
 
     [LoggerMessage(18, LogLevel.Warning, "Starting with invalid settings, since no valid ones were found: {Reason}")]
@@ -74,7 +77,8 @@ internal static partial class ConfigurationLog
     [LoggerMessage(22, LogLevel.Warning, "The last known good settings in {Path} are for other keys; ignoring them.")]
     public static partial void FileOfOtherKeys(ILogger log, string path);
 
-    [LoggerMessage(24, LogLevel.Warning, "The last known good settings cannot be parsed: {Reason} With SaveParsedValues, they need no parser; sealed values always need their key.")]
+    [LoggerMessage(24, LogLevel.Warning, "The last known good settings cannot be parsed: {Reason} With SaveParsedValues, they need no parser; "
+        + "sealed values always need their key.")]
     public static partial void FileNotParsed(ILogger log, string reason);
 
     [LoggerMessage(39, LogLevel.Warning, "No connection string for etcd is set, so the optional settings in {Keys} are not loaded.")]
@@ -111,7 +115,8 @@ internal static partial class ConfigurationLog
     [LoggerMessage(64, LogLevel.Warning, "{What} of the application has not returned for {Time} during a check. Changes are still applied.")]
     public static partial void CheckHangs(ILogger log, string what, TimeSpan time);
 
-    [LoggerMessage(65, LogLevel.Information, "The last known good file is saved without validation. To validate the settings, use builder.AddEtcdConfiguration.")]
+    [LoggerMessage(65, LogLevel.Information, "The last known good file is saved without validation. "
+        + "To validate the settings, use builder.AddEtcdConfiguration.")]
     public static partial void SavesUnvalidated(ILogger log);
 
     [LoggerMessage(66, LogLevel.Warning, "This instance started with the candidate of rollout {Rollout}, which was not committed. Restart it.")]
@@ -120,7 +125,8 @@ internal static partial class ConfigurationLog
     [LoggerMessage(80, LogLevel.Warning, "The private keys for sealed values stay as they were, but a restart may fail: {Reason}")]
     public static partial void KeysNotRead(ILogger log, string reason);
 
-    [LoggerMessage(81, LogLevel.Warning, "The private key {KeyId} was removed, but sealed values in use need it. Put it back, or a restart will fail.")]
+    [LoggerMessage(81, LogLevel.Warning, "The private key {KeyId} was removed, but sealed values in use need it. "
+        + "Put it back, or a restart will fail.")]
     public static partial void UsedKeyRemoved(ILogger log, string keyId);
 }
 

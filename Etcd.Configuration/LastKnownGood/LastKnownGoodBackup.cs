@@ -12,7 +12,8 @@ internal sealed class LastKnownGoodBackup(
     : ISettingsBackup
 {
     public LastKnownGoodFile File { get; } =
-        new(source.LastKnownGoodFile!, Describe(source), !source.SaveParsedValues && selections.Any(static s => s.HasParser), source.TimeProvider, log);
+        new(source.LastKnownGoodFile!, Describe(source), !source.SaveParsedValues && selections.Any(static s => s.HasParser),
+            source.TimeProvider, log);
 
     public bool HasSettings => File.Read() is { IsEmpty: false };
 

@@ -45,7 +45,8 @@ internal sealed class LastKnownGoodFile(string path, string selection, bool save
         Write(content with { HasSealed = settings.Encoded.Count > 0 });
     }
 
-    private static IEnumerable<EtcdKeyValue> KeysOf(SettingsSnapshot settings) => settings.View!.Items.Where(static item => !BookkeepingKeys.Contains(item.Key));
+    private static IEnumerable<EtcdKeyValue> KeysOf(SettingsSnapshot settings) =>
+        settings.View!.Items.Where(static item => !BookkeepingKeys.Contains(item.Key));
 
     private void Write(SavedSettings content)
     {

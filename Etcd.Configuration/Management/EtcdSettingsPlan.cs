@@ -97,7 +97,8 @@ public sealed class EtcdSettingsPlan
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
     internal IReadOnlyList<EtcdSettingChange> ChangesFor(FolderSnapshot now)
     {
-        string[] conflicts = [.. now.KeysChangedSince(Basis).Where(key => IsGuarded(now.NameOf(key)) || Flags.Contains(now.NameOf(key), now.TextOf(key)))];
+        string[] conflicts =
+            [.. now.KeysChangedSince(Basis).Where(key => IsGuarded(now.NameOf(key)) || Flags.Contains(now.NameOf(key), now.TextOf(key)))];
         return conflicts.Length == 0 ? Changes : throw new EtcdSettingsConflictException(conflicts, Revision);
     }
 

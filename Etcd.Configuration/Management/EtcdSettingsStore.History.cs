@@ -40,7 +40,8 @@ public sealed partial class EtcdSettingsStore
     /// </summary>
     /// <returns>History entries with only the overwritten changes. An edit that has expired from the history has no author.</returns>
     /// <exception cref="EtcdConfigurationException">The user may not read the settings or their history.</exception>
-    public async Task<IReadOnlyList<EtcdSettingsHistoryEntry>> GetOverwrittenEditsAsync(EtcdSettingsPlan plan, CancellationToken cancellationToken = default)
+    public async Task<IReadOnlyList<EtcdSettingsHistoryEntry>> GetOverwrittenEditsAsync(
+        EtcdSettingsPlan plan, CancellationToken cancellationToken = default)
     {
         RequireOwn(plan);
         return plan.Imported is null || plan.Changes.Count == 0 ? [] : ManualEdits.OverwrittenBy(
@@ -49,7 +50,9 @@ public sealed partial class EtcdSettingsStore
             await _kv.GetAsync(HistoryKeys.Import(Prefix), null, cancellationToken).ConfigureAwait(false));
     }
 
-    /// <summary>Plans to undo one change, as far as it is below the prefix. Later changes of other settings stay. A flag counts as one setting.</summary>
+    /// <summary>
+    /// Plans to undo one change, as far as it is below the prefix. Later changes of other settings stay. A flag counts as one setting.
+    /// </summary>
     /// <param name="revision">The change's revision in the history.</param>
     /// <param name="force">Whether to restore the old value of a setting that has changed again since.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -94,7 +97,8 @@ public sealed partial class EtcdSettingsStore
 
         EtcdSettingChange[] changes = [.. undone.Select(change => new EtcdSettingChange(change.Key, now.TextOf(change.Key), change.OldValue))];
         // Also keep the old value's secret label from that time, because the label may have changed since.
-        changes = [.. SecretLabels.Judge(now, changes).Zip(undone, static (undo, done) => undo with { IsLabeledSecret = undo.IsLabeledSecret | done.IsLabeledSecret })];
+        changes = [.. SecretLabels.Judge(now, changes)
+            .Zip(undone, static (undo, done) => undo with { IsLabeledSecret = undo.IsLabeledSecret | done.IsLabeledSecret })];
         return new(now, changes, names.Concat(changes.Select(change => now.NameOf(change.Key))));
     }
 
@@ -110,11 +114,13 @@ public sealed partial class EtcdSettingsStore
     /// <exception cref="EtcdConfigurationException">
     /// A name is unknown, a rollout of the settings is running, or a permission is missing.
     /// </exception>
-    public async Task<EtcdPurgeResult> PurgeAsync(IEnumerable<string>? settings = null, bool dryRun = false, CancellationToken cancellationToken = default)
+    public async Task<EtcdPurgeResult> PurgeAsync(
+        IEnumerable<string>? settings = null, bool dryRun = false, CancellationToken cancellationToken = default)
     {
         (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false);
         EtcdRunningRollout[] running = await FindRolloutsAsync(now, history.Stored, cancellationToken).ConfigureAwait(false);
-        return await new HistoryPurge(_kv, _writer, now, [.. settings ?? []], dryRun).RunAsync(history, running, cancellationToken).ConfigureAwait(false);
+        return await new HistoryPurge(_kv, _writer, now, [.. settings ?? []], dryRun)
+            .RunAsync(history, running, cancellationToken).ConfigureAwait(false);
     }
 
     private IEnumerable<EtcdSettingChange> OwnChanges(IEnumerable<EtcdSettingsHistoryEntry> parts) => parts

@@ -93,7 +93,8 @@ public sealed partial class EtcdSettingsStore
                 };
             }
 
-            await Task.WhenAll(departureTracker.ReadLeasesAsync(cancellationToken), Task.Delay(PollInterval, _clock, cancellationToken)).ConfigureAwait(false);
+            await Task.WhenAll(
+                departureTracker.ReadLeasesAsync(cancellationToken), Task.Delay(PollInterval, _clock, cancellationToken)).ConfigureAwait(false);
         }
     }
 
@@ -130,7 +131,12 @@ public sealed partial class EtcdSettingsStore
     private static EtcdRollout WithEffects(EtcdRollout rollout, EtcdKeyEffect[] effects)
     {
         HashSet<(string, string)> waiting =
-            [.. from effect in effects where effect.Effect == EtcdSettingEffect.NeedsRestart from r in effect.Instances select (r.Service, r.Instance)];
+        [
+            .. from effect in effects
+               where effect.Effect == EtcdSettingEffect.NeedsRestart
+               from r in effect.Instances
+               select (r.Service, r.Instance),
+        ];
         ILookup<bool, EtcdInstanceReport> waits = rollout.Applied.ToLookup(report => waiting.Contains((report.Service, report.Instance)));
         return rollout with { Applied = [.. waits[false]], NeedsRestart = [.. waits[true]], Effects = effects };
     }
@@ -159,7 +165,9 @@ public sealed partial class EtcdSettingsStore
     private static EtcdRollout RolloutOf(EtcdSettingsResult result, IEnumerable<EtcdInstanceReport> reports)
     {
         List<EtcdInstanceReport> applied = [], rejected = [], pending = [];
-        foreach (EtcdInstanceReport report in reports.Where(report => RunsCandidateOf(result.EndedRollouts, report) || result.Changes.Any(change => report.Reads(change.Key))))
+        bool IsAffected(EtcdInstanceReport report) =>
+            RunsCandidateOf(result.EndedRollouts, report) || result.Changes.Any(change => report.Reads(change.Key));
+        foreach (EtcdInstanceReport report in reports.Where(IsAffected))
         {
             // After a restore, an instance that rejects the new data still runs a revision of the old store, which may be higher.
             bool isFromOldStore = report.RejectedRevision <= report.Revision;
@@ -175,7 +183,8 @@ public sealed partial class EtcdSettingsStore
     {
         List<EtcdInstanceReport> failing = [.. applied.Where(static report => report.Problem is not null)];
         applied.RemoveAll(static report => report.Problem is not null);
-        ILookup<(string, string), EtcdInstanceReport> worstFirst = failing.Concat(rejected).Concat(pending).Concat(applied).ToLookup(r => (r.Service, r.Instance));
+        ILookup<(string, string), EtcdInstanceReport> worstFirst =
+            failing.Concat(rejected).Concat(pending).Concat(applied).ToLookup(r => (r.Service, r.Instance));
         return new(Merge(applied), Merge(rejected), Merge(pending)) { Failing = Merge(failing) };
 
         EtcdInstanceReport[] Merge(List<EtcdInstanceReport> reports) =>

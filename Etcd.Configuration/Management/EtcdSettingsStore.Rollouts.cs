@@ -40,7 +40,8 @@ public sealed partial class EtcdSettingsStore
     /// because it may deploy a new version.
     /// </remarks>
     public Task<EtcdRolloutProgress> RollOutAsync(
-        EtcdSettingsPlan plan, string author, string? comment = null, EtcdRolloutOptions? options = null, CancellationToken cancellationToken = default)
+        EtcdSettingsPlan plan, string author, string? comment = null,
+        EtcdRolloutOptions? options = null, CancellationToken cancellationToken = default)
     {
         options ??= new();
         if (options.Stages is not { Count: > 0 } || options.Stages.Any(static stage => stage is null))
@@ -71,7 +72,8 @@ public sealed partial class EtcdSettingsStore
     /// A plan without changes is judged by the instances' status reports, so none has to take part. If no instance reports, the call warns
     /// that nothing was checked, and ends as <see cref="EtcdRolloutPhase.Checked"/>.
     /// </remarks>
-    public Task<EtcdRolloutProgress> CheckAsync(EtcdSettingsPlan plan, string author, EtcdRolloutOptions? options = null, CancellationToken cancellationToken = default) =>
+    public Task<EtcdRolloutProgress> CheckAsync(
+        EtcdSettingsPlan plan, string author, EtcdRolloutOptions? options = null, CancellationToken cancellationToken = default) =>
         DriveAsync(plan, author, null, (options ?? new()) with { Stages = [], Restart = null }, cancellationToken);
 
     /// <summary>
@@ -79,7 +81,8 @@ public sealed partial class EtcdSettingsStore
     /// <see cref="EtcdRolloutRole.Pending"/>, and the others <see cref="EtcdRolloutRole.Outside"/>.
     /// </summary>
     /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
-    public async Task<IReadOnlyList<EtcdRolloutInstance>> GetAffectedInstancesAsync(EtcdSettingsPlan plan, CancellationToken cancellationToken = default)
+    public async Task<IReadOnlyList<EtcdRolloutInstance>> GetAffectedInstancesAsync(
+        EtcdSettingsPlan plan, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(plan);
         return await DescribeAsync("", [.. plan.Changes.Select(static change => change.Key)], cancellationToken).ConfigureAwait(false);
@@ -129,7 +132,10 @@ public sealed partial class EtcdSettingsStore
         }
 
         if (last is not null)
-            yield return RolloutRecords.EndOf(last, await ReadAsync(GetHistoryAsync).ConfigureAwait(false), "Its history was deleted.", EtcdSettingsFailure.Other);
+        {
+            yield return RolloutRecords.EndOf(
+                last, await ReadAsync(GetHistoryAsync).ConfigureAwait(false), "Its history was deleted.", EtcdSettingsFailure.Other);
+        }
 
         async Task<T> ReadAsync<T>(Func<CancellationToken, Task<T>> read)
         {
@@ -152,7 +158,8 @@ public sealed partial class EtcdSettingsStore
         ArgumentException.ThrowIfNullOrEmpty(author);
         id ??= (await RolloutRecords.ReadStatusAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false))?.Status.Progress.Id;
         string reason = string.IsNullOrEmpty(comment) ? $"Aborted by {author}." : $"Aborted by {author}: {comment}";
-        return id is not null && await RolloutRecords.AbortAsync(_kv, Prefix, id, reason, EtcdSettingsFailure.Aborted, cancellationToken).ConfigureAwait(false);
+        return id is not null
+            && await RolloutRecords.AbortAsync(_kv, Prefix, id, reason, EtcdSettingsFailure.Aborted, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Asks the driver to end the current stage's bake time. The stage still fails if its instances are unhealthy.</summary>
@@ -173,7 +180,8 @@ public sealed partial class EtcdSettingsStore
 
     private async Task<bool> PromoteAsync(bool all, string? id, int? stage, CancellationToken cancellationToken)
     {
-        if (await RolloutRecords.ReadStatusAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false) is not ({ } item, { Progress: { Phase: EtcdRolloutPhase.Baking } progress })
+        if (await RolloutRecords.ReadStatusAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false)
+                is not ({ } item, { Progress: { Phase: EtcdRolloutPhase.Baking } progress })
             || (progress.Id, progress.Stage) != (id ?? progress.Id, stage ?? progress.Stage))
         {
             return false;
@@ -188,7 +196,8 @@ public sealed partial class EtcdSettingsStore
     internal Task<EtcdRunningRollout[]> FindRolloutsAsync(FolderSnapshot now, FolderSnapshot? history, CancellationToken cancellation) =>
         new RolloutFinder(_kv, now, Parents, Reports).FindAsync(history, cancellation);
 
-    private Task<EtcdRolloutProgress> DriveAsync(EtcdSettingsPlan plan, string author, string? comment, EtcdRolloutOptions options, CancellationToken cancellation)
+    private Task<EtcdRolloutProgress> DriveAsync(
+        EtcdSettingsPlan plan, string author, string? comment, EtcdRolloutOptions options, CancellationToken cancellation)
     {
         RequireOwn(plan);
         ArgumentException.ThrowIfNullOrEmpty(author);
@@ -205,5 +214,6 @@ public sealed partial class EtcdSettingsStore
     }
 
     private async Task<EtcdRolloutInstance[]> DescribeAsync(string rollout, IReadOnlyList<string> keys, CancellationToken cancellation) =>
-        [.. FleetInstance.Of(await ReadClaimsAsync(cancellation).ConfigureAwait(false), rollout, keys).Select(static instance => instance.Describe())];
+        [.. FleetInstance.Of(await ReadClaimsAsync(cancellation).ConfigureAwait(false), rollout, keys)
+            .Select(static instance => instance.Describe())];
 }

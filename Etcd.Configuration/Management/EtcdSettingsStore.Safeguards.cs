@@ -57,7 +57,8 @@ public sealed partial class EtcdSettingsStore
         FleetInstance[] fleet = [];
         try
         {
-            fleet = FleetInstance.Of(await ReadClaimsAsync(cancellation).ConfigureAwait(false), "", [.. plan.Changes.Select(static change => change.Key)]);
+            fleet = FleetInstance.Of(
+                await ReadClaimsAsync(cancellation).ConfigureAwait(false), "", [.. plan.Changes.Select(static change => change.Key)]);
             if (fleet.Length == 0)
                 return $"No running instance{Reports.OfServices} reports that it reads these settings.";
             end = fleet.All(static instance => instance.Role == EtcdRolloutRole.Outside)
@@ -84,6 +85,8 @@ public sealed partial class EtcdSettingsStore
         EtcdRolloutInstance[] outside = [.. end.Instances.Where(static instance => instance.Role == EtcdRolloutRole.Outside)];
         if (outside.FirstOrDefault(instance => !fleet.Any(other => other.IsUnproven && other.Service == instance.Service)) is { } owner)
             review.RequireConfirmed($"{owner.Service} {owner.Instance} cannot check ({owner.Problem}).", EtcdSettingsFailure.NoInstances);
-        return outside is [var first, ..] ? $"{outside.Length} of {end.Instances.Count} instances cannot check ({first.Service} {first.Instance}: {first.Problem})." : null;
+        return outside is [var first, ..]
+            ? $"{outside.Length} of {end.Instances.Count} instances cannot check ({first.Service} {first.Instance}: {first.Problem})."
+            : null;
     }
 }

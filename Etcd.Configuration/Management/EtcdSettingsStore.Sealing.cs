@@ -24,9 +24,11 @@ public sealed partial class EtcdSettingsStore
     /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
     public async Task<IReadOnlyList<EtcdSealingKeyUse>> GetSealingKeysAsync(CancellationToken cancellationToken = default)
     {
-        EtcdInstanceReport[] reports = [.. (await GetInstancesAsync(cancellationToken).ConfigureAwait(false)).Where(static r => r.Sealing is not null)];
+        EtcdInstanceReport[] reports =
+            [.. (await GetInstancesAsync(cancellationToken).ConfigureAwait(false)).Where(static r => r.Sealing is not null)];
         FolderSnapshot now = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
-        string?[] stored = [.. now.Items.Keys.Select(now.TextOf).SelectMany(SealedValue.AllIn).Select(static text => SealedValue.TryParse(text)?.KeyId)];
+        string?[] stored =
+            [.. now.Items.Keys.Select(now.TextOf).SelectMany(SealedValue.AllIn).Select(static text => SealedValue.TryParse(text)?.KeyId)];
         return
         [
             .. stored.Union(reports.SelectMany(static r => r.Sealing!.Keys.Concat(r.Sealing.Used))).OfType<string>().Order(StringComparer.Ordinal)
@@ -50,7 +52,8 @@ public sealed partial class EtcdSettingsStore
         {
             reports = review.NeedsReports ? await ReadClaimsAsync(cancellation).ConfigureAwait(false) : [];
         }
-        catch (EtcdConfigurationException e) when (e.Failure == EtcdSettingsFailure.Denied && (review.Sealing.Length == 0 || plan.Waivers.HasFlag(EtcdSettingsWaivers.Check)))
+        catch (EtcdConfigurationException e)
+            when (e.Failure == EtcdSettingsFailure.Denied && (review.Sealing.Length == 0 || plan.Waivers.HasFlag(EtcdSettingsWaivers.Check)))
         {
             reports = [];
         }

@@ -56,7 +56,8 @@ public sealed partial class EtcdSettingsStore
     public async Task<IReadOnlyDictionary<string, string?>> ExportAsync(CancellationToken cancellationToken = default)
     {
         FolderSnapshot now = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
-        return ListMarkers.RemoveFrom(now.KeysByName.Select(keys => keys.Last()).ToDictionary(now.NameOf, TextOf, StringComparer.OrdinalIgnoreCase), Prefix);
+        return ListMarkers.RemoveFrom(
+            now.KeysByName.Select(keys => keys.Last()).ToDictionary(now.NameOf, TextOf, StringComparer.OrdinalIgnoreCase), Prefix);
 
         string? TextOf(string key) => SettingText.Decode(now.Items[key].Value)
             ?? throw new EtcdConfigurationException($"The value of '{key}' is not text.") { Key = key };
@@ -85,7 +86,8 @@ public sealed partial class EtcdSettingsStore
 
         FolderSnapshot basis = await FolderSnapshot.ReadAsync(_kv, Prefix, revision, cancellationToken).ConfigureAwait(false);
         var whole = new SectionSet(ReplacedSections.OfFile(Prefix, file, basis.Settings));
-        Dictionary<string, string?> wanted = WithDeletions(ListMarkers.AddTo(file, basis), basis.Settings.Keys.Where(name => prune || whole.Contains(name)));
+        Dictionary<string, string?> wanted =
+            WithDeletions(ListMarkers.AddTo(file, basis), basis.Settings.Keys.Where(name => prune || whole.Contains(name)));
         IEnumerable<string> remaining = basis.Settings.Keys.Where(name => !prune && !whole.Contains(name));
         EtcdSettingChange[] changes = basis.Diff(wanted);
         return new(basis, changes, guardedNames: null)
@@ -93,7 +95,12 @@ public sealed partial class EtcdSettingsStore
             Imported = wanted,
             Prunes = prune,
             Replaced = whole,
-            Warnings = [.. SettingWarnings.OfFile(Prefix, file), .. SettingWarnings.OfPatches(file, remaining), .. SettingWarnings.OfSecrets(basis, changes)],
+            Warnings =
+            [
+                .. SettingWarnings.OfFile(Prefix, file),
+                .. SettingWarnings.OfPatches(file, remaining),
+                .. SettingWarnings.OfSecrets(basis, changes),
+            ],
         };
     }
 
@@ -124,7 +131,8 @@ public sealed partial class EtcdSettingsStore
     /// <returns>The changes, their revision and the plan's warnings. If nothing had to change, the revision is the current one.</returns>
     /// <exception cref="ArgumentException">The plan is for another prefix, or the author is null or empty.</exception>
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
-    /// <exception cref="EtcdConfigurationException">A safeguard refuses the change, it is too large for one transaction, or a permission is missing.</exception>
+    /// <exception cref="EtcdConfigurationException">A safeguard refuses the change, it is too large for one transaction, or a permission is
+    /// missing.</exception>
     public Task<EtcdSettingsResult> ApplyAsync(
         EtcdSettingsPlan plan, string author, string? comment = null, CancellationToken cancellationToken = default)
     {
@@ -135,7 +143,8 @@ public sealed partial class EtcdSettingsStore
         async Task<EtcdSettingsResult> ApplyIfAcceptedAsync()
         {
             ReviewOutcome? outcome = (await AskInstancesAsync(plan, author, cancellationToken).ConfigureAwait(false)).Outcome;
-            EtcdSettingsResult result = await new PlanApplier(_client, this, _writer, plan, author, comment).ApplyAsync(cancellationToken).ConfigureAwait(false);
+            EtcdSettingsResult result =
+                await new PlanApplier(_client, this, _writer, plan, author, comment).ApplyAsync(cancellationToken).ConfigureAwait(false);
             return result with { Warnings = [.. result.Warnings, .. outcome?.Warnings ?? []], Unchecked = outcome?.Gap };
         }
     }
@@ -145,14 +154,16 @@ public sealed partial class EtcdSettingsStore
     /// previous seed. A list or a feature flag is replaced or kept whole. A prefix has one seed, so <see cref="EtcdSettingsFile.Merge"/> several
     /// files first. Seeding the same settings again writes nothing. The safeguards of <see cref="ApplyAsync"/> apply.
     /// </summary>
-    /// <exception cref="EtcdConfigurationException">A safeguard refuses the change, a name is invalid, the change is too large, or a permission is missing.</exception>
+    /// <exception cref="EtcdConfigurationException">A safeguard refuses the change, a name is invalid, the change is too large, or a permission
+    /// is missing.</exception>
     public Task<EtcdSettingsResult> SeedAsync(
         IReadOnlyDictionary<string, string?> settings, string author, string? comment = null, CancellationToken cancellationToken = default) =>
         SeedWithAsync(settings, EtcdSettingsWaivers.None, author, comment, cancellationToken);
 
     /// <summary>As <see cref="SeedAsync"/>, without some safeguards.</summary>
     public async Task<EtcdSettingsResult> SeedWithAsync(
-        IReadOnlyDictionary<string, string?> settings, EtcdSettingsWaivers waivers, string author, string? comment = null, CancellationToken cancellationToken = default)
+        IReadOnlyDictionary<string, string?> settings, EtcdSettingsWaivers waivers,
+        string author, string? comment = null, CancellationToken cancellationToken = default)
     {
         for (int attempt = 1; ; attempt++)
         {

@@ -23,7 +23,8 @@ internal sealed class PlanApplier(
             try
             {
                 EtcdSettingsResult result =
-                    await writer.WriteAsync((now, history) => DecideAsync(now, history, cancellation), author, comment, cancellation).ConfigureAwait(false);
+                    await writer.WriteAsync((now, history) => DecideAsync(now, history, cancellation), author, comment, cancellation)
+                        .ConfigureAwait(false);
                 // Revoking the leases withdraws the candidates immediately. If that fails, the driver or the lease's expiry withdraws them.
                 await Task.WhenAll(_ended.Where(MayAbort).Select(rollout => RevokeAsync(rollout, cancellation)))
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -56,8 +57,14 @@ internal sealed class PlanApplier(
             .Except(plan.Changes.Select(static change => change.Key));
         return write with
         {
-            Conditions = [.. aborted.Select(static rollout => EtcdCompare.CreateRevision(rollout.Status!.Key).EqualTo(rollout.Status.CreateRevision))],
-            Others = [.. rewritten.Select(static key => EtcdOp.Put(key, default, Unchanged)), .. _mayAdoptEdits ? write.Others : [], .. aborted.SelectMany(Abort)],
+            Conditions =
+                [.. aborted.Select(static rollout => EtcdCompare.CreateRevision(rollout.Status!.Key).EqualTo(rollout.Status.CreateRevision))],
+            Others =
+            [
+                .. rewritten.Select(static key => EtcdOp.Put(key, default, Unchanged)),
+                .. _mayAdoptEdits ? write.Others : [],
+                .. aborted.SelectMany(Abort),
+            ],
             Warnings = [.. write.Warnings, .. running.Select(WarningOf)],
         };
     }
@@ -85,7 +92,8 @@ internal sealed class PlanApplier(
     // The driver aborts on any change of a flag that it rolls out, so a kill switch needs no further permission.
     private string? ChangeInFlagOf(EtcdRunningRollout rollout, FolderSnapshot now)
     {
-        IEnumerable<string> keys = rollout.Changes.Select(static change => change.Key).Where(key => key.StartsWith(plan.Prefix, StringComparison.Ordinal));
+        IEnumerable<string> keys =
+            rollout.Changes.Select(static change => change.Key).Where(key => key.StartsWith(plan.Prefix, StringComparison.Ordinal));
         var flags = new TouchedFlags(now, [.. keys.Select(now.NameOf)], []);
         return plan.Changes.Select(static change => change.Key).FirstOrDefault(key => flags.Contains(now.NameOf(key), null));
     }

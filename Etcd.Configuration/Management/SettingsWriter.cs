@@ -53,7 +53,9 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
                     IsFromFile = write.IsFromFile,
                 };
                 IEnumerable<EtcdOp> operations = write.Changes.Count == 0 ? [] : OperationsOf(entry, history);
-                if (await TryCommitAsync(now.Revision, write.Conditions, [.. operations, .. write.Others], cancellation).ConfigureAwait(false) is { } revision)
+                long? committed =
+                    await TryCommitAsync(now.Revision, write.Conditions, [.. operations, .. write.Others], cancellation).ConfigureAwait(false);
+                if (committed is { } revision)
                     return new(revision, write.Changes) { Warnings = write.Warnings };
             }
 
@@ -74,7 +76,8 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
     public static string? LimitExceededBy(EtcdException e) => e switch
     {
         { ErrorId: EtcdErrorId.TooManyOps } => "--max-txn-ops",
-        { ErrorId: EtcdErrorId.RequestTooLarge } or { ErrorId: null, Code: StatusCode.ResourceExhausted, OutcomeUnknown: false } => "--max-request-bytes",
+        { ErrorId: EtcdErrorId.RequestTooLarge } or { ErrorId: null, Code: StatusCode.ResourceExhausted, OutcomeUnknown: false } =>
+            "--max-request-bytes",
         _ => null,
     };
 
@@ -94,7 +97,8 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
         .Else(EtcdOp.Put(HistoryKeys.NewEntry(prefix), default, new EtcdPutOptions { KeepValue = true })));
 
     // Outside changes are recorded in separate txns, so that a large folder without a history does not make a small edit too large.
-    public async Task<bool> TryRecordAsync(List<EtcdSettingsHistoryEntry> outside, long revision, HistorySnapshot history, CancellationToken cancellation)
+    public async Task<bool> TryRecordAsync(
+        List<EtcdSettingsHistoryEntry> outside, long revision, HistorySnapshot history, CancellationToken cancellation)
     {
         long oldestKept = outside.TakeLast(HistorySnapshot.ChangesMax).First().Revision;
         foreach (EtcdSettingsHistoryEntry[] batch in OutsideChanges.Batches(outside))
@@ -115,7 +119,8 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
 
         try
         {
-            EtcdTxnResult result = await kv.CommitAsync(new EtcdTxn().If(conditions).Then(Nest(operations)), null, cancellation).ConfigureAwait(false);
+            EtcdTxnResult result =
+                await kv.CommitAsync(new EtcdTxn().If(conditions).Then(Nest(operations)), null, cancellation).ConfigureAwait(false);
             return result.Succeeded ? result.Revision : null;
         }
         catch (EtcdException e) when (e.ErrorId == EtcdErrorId.KeyNotFound)

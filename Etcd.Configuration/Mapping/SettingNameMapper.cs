@@ -52,7 +52,8 @@ internal sealed class SettingNameMapper(EtcdKeySelection selection, string delim
     public bool Covers(SettingNameMapper other) =>
         Range == other.Range || (!selection.IsSingle && other.Layer.StartsWith(Layer, StringComparison.Ordinal));
 
-    private static EtcdRange RangeOf(EtcdKeySelection selection, string layer) => selection.IsSingle ? EtcdRange.Single(layer) : EtcdRange.Prefix(layer);
+    private static EtcdRange RangeOf(EtcdKeySelection selection, string layer) =>
+        selection.IsSingle ? EtcdRange.Single(layer) : EtcdRange.Prefix(layer);
 
     private static string Folder(EtcdKeySelection selection, string delimiter)
     {

@@ -10,7 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Configuration.Mapping;
 
 /// <summary>Builds settings from a view. Not safe for concurrent use.</summary>
-internal sealed class SettingsBuilder(IReadOnlyList<SettingNameMapper> selections, Func<string, string?>? mapName, ILogger log, ParserLock? checkTurns = null)
+internal sealed class SettingsBuilder(
+    IReadOnlyList<SettingNameMapper> selections, Func<string, string?>? mapName, ILogger log, ParserLock? checkTurns = null)
 {
     private readonly HashSet<string> _warnedAbout = [];
     private readonly MergeWarnings _merges = new(log);
@@ -28,7 +29,9 @@ internal sealed class SettingsBuilder(IReadOnlyList<SettingNameMapper> selection
         for (int i = 0; i < layers.Length; i++)
             layers[i] = ReadLayer(selections[i], view, parsed, previous.View is null ? [] : previous.Layers[i], changed);
 
-        SettingsSnapshot? next = previous.View is null || !flags.HasEarlier(previous.EarlierFlags) ? null : TryPatch(previous, layers, changed, flags);
+        SettingsSnapshot? next = previous.View is null || !flags.HasEarlier(previous.EarlierFlags)
+            ? null
+            : TryPatch(previous, layers, changed, flags);
         return (next ?? Merge(layers, flags)) with { Revision = view.Revision, View = view, Layers = layers, EarlierFlags = flags.EarlierIds };
     }
 
@@ -79,7 +82,9 @@ internal sealed class SettingsBuilder(IReadOnlyList<SettingNameMapper> selection
         }
     }
 
-    /// <summary>Reads a selection's keys, and adds the settings of those that were put or deleted since an earlier read to <paramref name="changed"/>.</summary>
+    /// <summary>
+    /// Reads a selection's keys, and adds the settings of those that were put or deleted since an earlier read to <paramref name="changed"/>.
+    /// </summary>
     private List<EtcdEffectiveSetting> ReadLayer(
         SettingNameMapper selection, StoreView view, ParsedValues parsed, List<EtcdEffectiveSetting> before, List<EtcdEffectiveSetting> changed)
     {
@@ -125,14 +130,16 @@ internal sealed class SettingsBuilder(IReadOnlyList<SettingNameMapper> selection
     }
 
     /// <summary>Merges only the names of changed settings. Returns null if those affect others, as a flag does.</summary>
-    private SettingsSnapshot? TryPatch(SettingsSnapshot previous, List<EtcdEffectiveSetting>[] layers, List<EtcdEffectiveSetting> changed, FlagOverrides flags)
+    private SettingsSnapshot? TryPatch(
+        SettingsSnapshot previous, List<EtcdEffectiveSetting>[] layers, List<EtcdEffectiveSetting> changed, FlagOverrides flags)
     {
         if (changed.Exists(static setting => FlagValues.IsFlag(setting.Name) || WholeList.IsMarker(setting.Value) || setting.Value is ""))
             return null;
 
         var names = new HashSet<string>(changed.Select(static setting => setting.Name), StringComparer.OrdinalIgnoreCase);
         Dictionary<string, EtcdEffectiveSetting> merged = WinnersOf(
-            Array.ConvertAll(layers, layer => layer.FindAll(setting => names.Contains(setting.Name) || WholeList.IsMarker(setting.Value))), flags, warns: false);
+            Array.ConvertAll(layers, layer => layer.FindAll(setting => names.Contains(setting.Name) || WholeList.IsMarker(setting.Value))),
+            flags, warns: false);
         Dictionary<string, EtcdEffectiveSetting> winners = new(previous.Winners, names.Comparer);
         Dictionary<string, string?> values = new(previous.Values, winners.Comparer);
         List<string> resized = [];
@@ -151,7 +158,12 @@ internal sealed class SettingsBuilder(IReadOnlyList<SettingNameMapper> selection
                 return null;
         }
 
-        return previous with { Values = values, Winners = winners, Index = resized.Count == 0 ? previous.Index : previous.Index.With(resized, values) };
+        return previous with
+        {
+            Values = values,
+            Winners = winners,
+            Index = resized.Count == 0 ? previous.Index : previous.Index.With(resized, values),
+        };
     }
 
     private Dictionary<string, EtcdEffectiveSetting> WinnersOf(List<EtcdEffectiveSetting>[] layers, FlagOverrides flags, bool warns)
@@ -211,7 +223,8 @@ internal sealed class SettingsBuilder(IReadOnlyList<SettingNameMapper> selection
             string above = selection.NameOf(key);
             WarnOfMisplacedFile(selection, key, above);
             var settings = new List<EtcdEffectiveSetting>();
-            foreach ((string below, string? value) in selection.HasParser ? parsed.Of(selection, item, checkTurns) : Parse(selection, key, above, item))
+            foreach ((string below, string? value) in
+                selection.HasParser ? parsed.Of(selection, item, checkTurns) : Parse(selection, key, above, item))
             {
                 string? name = SettingName.Join(above, below);
                 if (mapName is not null)

@@ -32,7 +32,8 @@ internal sealed class StoreView(ulong clusterId, long revision, List<EtcdKeyValu
     public IEnumerable<EtcdKeyValue> Items => roots.SelectMany(static root => root);
 
     /// <summary>Creates a view that belongs to no cluster and can be used only with <see cref="In"/>.</summary>
-    public static StoreView Of(long revision, IEnumerable<EtcdKeyValue> items) => new(0, revision, [[.. items.DistinctBy(static item => item.Key).Order(ByKey)]]);
+    public static StoreView Of(long revision, IEnumerable<EtcdKeyValue> items) =>
+        new(0, revision, [[.. items.DistinctBy(static item => item.Key).Order(ByKey)]]);
 
     /// <summary>Returns ordered keys with some replaced, or deleted for null.</summary>
     public static List<EtcdKeyValue> Change(List<EtcdKeyValue> items, IEnumerable<(EtcdKey Key, EtcdKeyValue? Item)> changes)

@@ -38,9 +38,10 @@ public sealed record EtcdKeySelection
     public Func<EtcdKeyValue, IEnumerable<KeyValuePair<string, string?>>>? Parser { get; init; }
 
     /// <summary>
-    /// The asynchronous alternative to <see cref="Parser"/>, for example to call a vault. It runs for up to 16 keys concurrently, and all calls for one
-    /// revision must complete within <see cref="EtcdConfigurationSource.LoadTimeout"/>. A result is kept until the key changes, a reload is requested,
-    /// or <see cref="EtcdConfigurationSource.ParserRefreshInterval"/> has passed. It must not wait for a reload of its own provider.
+    /// The asynchronous alternative to <see cref="Parser"/>, for example to call a vault. It runs for up to 16 keys concurrently, and all calls
+    /// for one revision must complete within <see cref="EtcdConfigurationSource.LoadTimeout"/>. A result is kept until the key changes, a reload
+    /// is requested, or <see cref="EtcdConfigurationSource.ParserRefreshInterval"/> has passed. It must not wait for a reload of its own
+    /// provider.
     /// </summary>
     public Func<EtcdKeyValue, CancellationToken, ValueTask<IEnumerable<KeyValuePair<string, string?>>>>? AsyncParser { get; init; }
 

@@ -4,7 +4,8 @@ namespace Etcd.Configuration.Parsing;
 
 /// <summary>
 /// Reads JSON as .NET's provider for appsettings.json does: comments and trailing commas are allowed, null is a setting without a value, an empty
-/// list is an empty text, and an empty object has no value. In addition, the document may be another JSON value than an object, where that has a name.
+/// list is an empty text, and an empty object has no value. In addition, the document may be another JSON value than an object, where that has a
+/// name.
 /// </summary>
 internal static class JsonValues
 {

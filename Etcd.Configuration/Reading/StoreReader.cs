@@ -94,8 +94,11 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
         List<LaggingRange> lagging = [];
         for (int i = 0; i < all.Length; i++)
         {
-            KeyValuePair<EtcdKey, PendingChange>[] newer = [.. changes.Events[i]?.Where(change => change.Value.Revision > view.ContentRevision) ?? []];
-            all[i] = newer.Length == 0 ? view.Root(i) : StoreView.Change(view.Root(i), newer.Select(static change => (change.Key, change.Value.Item)));
+            KeyValuePair<EtcdKey, PendingChange>[] newer =
+                [.. changes.Events[i]?.Where(change => change.Value.Revision > view.ContentRevision) ?? []];
+            all[i] = newer.Length == 0
+                ? view.Root(i)
+                : StoreView.Change(view.Root(i), newer.Select(static change => (change.Key, change.Value.Item)));
             long known = newer.Length == 0 ? view.ContentRevision : newer.Max(static change => change.Value.Revision);
             if (known < changes.Revision)
                 lagging.Add(new(i, known, all[i].Count));
@@ -140,7 +143,8 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
 
     // Compare the values too: a new store that was filled by the same steps has the same revisions.
     private static bool IsSame(List<EtcdKeyValue> known, List<EtcdKeyValue> found) =>
-        known.Count == found.Count && known.Zip(found, static (a, b) => a.Key == b.Key && a.ModRevision == b.ModRevision && a.Value == b.Value).All(static isSame => isSame);
+        known.Count == found.Count
+            && known.Zip(found, static (a, b) => a.Key == b.Key && a.ModRevision == b.ModRevision && a.Value == b.Value).All(static isSame => isSame);
 
     // Most changes touch one layer, and all instances ask at once, so this takes one small request. A put shows as a newer key, and a deletion in
     // the count, which ignores the revision filter.
@@ -150,7 +154,8 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
             roots[range.Root], new EtcdRangeOptions { Revision = next.Revision, MinModRevision = range.Revision + 1, KeysOnly = true, Limit = 1 }));
         try
         {
-            EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads]), new EtcdCallOptions { Timeout = timeout }, limit).ConfigureAwait(false);
+            EtcdTxnResult result =
+                await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads]), new EtcdCallOptions { Timeout = timeout }, limit).ConfigureAwait(false);
             return ranges.Where((range, i) =>
                 result.Header.ClusterId != next.ClusterId || result.ResultOf(reads[i]) is not { Items.Count: 0 } found || found.Count != range.Count);
         }

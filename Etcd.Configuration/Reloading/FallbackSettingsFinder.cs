@@ -103,8 +103,10 @@ internal sealed class FallbackSettingsFinder(LoadOptions options, StoreReader re
         string keys = string.Join(", ", options.Selections);
         if (!options.Optional && (!options.ReloadOnChange || backup is { HasSettings: true }))
         {
-            return new($"There is no key in etcd for {keys}. Put one, or make the source optional (optional: true, or Optional), or let it follow changes "
-                + $"(reloadOnChange: true, or ReloadOnChange).{(otherSpelling is null ? "" : $" There are keys for {otherSpelling}: check the name.")}");
+            return new(
+                $"There is no key in etcd for {keys}. Put one, or make the source optional (optional: true, or Optional), or let it follow changes "
+                + "(reloadOnChange: true, or ReloadOnChange)."
+                + (otherSpelling is null ? "" : $" There are keys for {otherSpelling}: check the name."));
         }
 
         if (otherSpelling is not null)

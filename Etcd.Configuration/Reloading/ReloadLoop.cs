@@ -11,8 +11,8 @@ namespace Etcd.Configuration.Reloading;
 
 /// <summary>
 /// Owns a provider's state. It handles one <see cref="ReloadEvent"/> at a time, so it needs no lock.
-/// <para>A change goes from <see cref="UseAsync"/> to <see cref="Show"/> and <see cref="NotifyAsync"/>. The application's code runs elsewhere, through
-/// <see cref="CallAsync"/>. The next event waits for it, which keeps listeners from mixing revisions.</para>
+/// <para>A change goes from <see cref="UseAsync"/> to <see cref="Show"/> and <see cref="NotifyAsync"/>. The application's code runs elsewhere,
+/// through <see cref="CallAsync"/>. The next event waits for it, which keeps listeners from mixing revisions.</para>
 /// </summary>
 internal sealed class ReloadLoop(
     ReloadPort port,
@@ -163,7 +163,8 @@ internal sealed class ReloadLoop(
         EtcdConfigurationException? failure = values.FirstFailure;
         try
         {
-            if (State.Settings is { View: { } view } previous && await factory.BuildAsync(view, this).ConfigureAwait(false) is var built && built.DiffersFrom(previous))
+            if (State.Settings is { View: { } view } previous
+                && await factory.BuildAsync(view, this).ConfigureAwait(false) is var built && built.DiffersFrom(previous))
             {
                 SettingsSnapshot next = built with { Origin = previous.Origin, InitialOverlayId = previous.InitialOverlayId };
                 await reloadPlugins.Validator.RequireValidAsync(next, this).ConfigureAwait(false);
@@ -274,7 +275,8 @@ internal sealed class ReloadLoop(
     // Otherwise a good change, such as a kill switch, would be lost on the instances that got it together with a bad one.
     private async Task UseNewestValidAsync(StoreView invalid, StoreView known)
     {
-        await foreach (StoreView skipped in earlier.ViewsBeforeAsync(invalid, stopping).TakeWhile(view => view.Revision > known.ContentRevision).ConfigureAwait(false))
+        IAsyncEnumerable<StoreView> before = earlier.ViewsBeforeAsync(invalid, stopping);
+        await foreach (StoreView skipped in before.TakeWhile(view => view.Revision > known.ContentRevision).ConfigureAwait(false))
         {
             try
             {

@@ -119,7 +119,10 @@ internal sealed record ReloadState
     public void RequireComplete(SettingsSnapshot next)
     {
         if (Replacement is not null && Settings.Values.Keys.FirstOrDefault(name => !next.Values.ContainsKey(name)) is { } missing)
-            throw new EtcdConfigurationException($"{Replacement.Message} The new data has no '{missing}', so the settings stay as they were.", Replacement);
+        {
+            throw new EtcdConfigurationException(
+                $"{Replacement.Message} The new data has no '{missing}', so the settings stay as they were.", Replacement);
+        }
     }
 }
 

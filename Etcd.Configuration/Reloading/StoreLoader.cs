@@ -81,13 +81,15 @@ internal sealed class StoreLoader(ReloadPort port, LoadOptions options, StoreRea
         }
 
         IEnumerable<string> layers = denied.Count != 0 ? denied : options.Layers;
-        string grants = string.Join("; ", layers.Select(static layer => $"etcdctl role grant-permission ROLE read {layer}{(layer.EndsWith('/') ? " --prefix" : "")}"));
+        string grants = string.Join(
+            "; ", layers.Select(static layer => $"etcdctl role grant-permission ROLE read {layer}{(layer.EndsWith('/') ? " --prefix" : "")}"));
         return $"{EtcdErrors.PermissionDenied.Text}: {options.User()} may not read '{string.Join("', '", layers)}'. To grant that, run: {grants}";
     }
 
     private async Task<string?> FindOtherSpellingAsync(CancellationToken cancellation)
     {
-        foreach (EtcdKeySelection other in options.Selections.Select(s => s.InOtherSpelling(options.KeyDelimiter)).Where(static s => s.Name.Length != 0))
+        IEnumerable<EtcdKeySelection> respelled = options.Selections.Select(s => s.InOtherSpelling(options.KeyDelimiter));
+        foreach (EtcdKeySelection other in respelled.Where(static s => s.Name.Length != 0))
         {
             if (await reader.HasKeysAsync(new SettingNameMapper(other, options.KeyDelimiter).Range, cancellation).ConfigureAwait(false))
                 return other.ToString();

@@ -134,7 +134,8 @@ internal sealed class WatchLoop(
         {
             using Activity? activity = Telemetry.Start(Telemetry.Reload);
             StoreView next = await reader.AdvanceAsync(view, changes, cancellation).ConfigureAwait(false);
-            var advanced = new ReloadEvent.Advanced(view, next, HasSettings: changes.FirstRevision > 0, Skips: changes.FirstRevision < changes.Revision);
+            var advanced =
+                new ReloadEvent.Advanced(view, next, HasSettings: changes.FirstRevision > 0, Skips: changes.FirstRevision < changes.Revision);
             if (await port.SendAndServeAsync(advanced, cancellation).ConfigureAwait(false))
                 break;
         }
@@ -189,7 +190,8 @@ internal sealed class WatchLoop(
             // Run the callback on another thread, so that it cannot stop the watch loop by never returning.
             TimeSpan pause = askForPause is null
                 ? Backoff.Default.After(failures)
-                : await Task.Run(() => askForPause(failure, failures), cancellation).WaitAsync(TimeSpan.FromMinutes(1), cancellation).ConfigureAwait(false);
+                : await Task.Run(() => askForPause(failure, failures), cancellation)
+                    .WaitAsync(TimeSpan.FromMinutes(1), cancellation).ConfigureAwait(false);
             return pause < TimeSpan.Zero ? TimeSpan.Zero : pause > LongestPauseAskedFor ? LongestPauseAskedFor : pause;
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested)

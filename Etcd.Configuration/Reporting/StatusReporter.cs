@@ -15,7 +15,8 @@ namespace Etcd.Configuration.Reporting;
 /// <para>Key: <c>config-status/{service}/{instance}/{random}</c>; an instance may have several providers. Value:
 /// <c>{"service":"Orders","instance":"host-7","layers":["config/"],"revision":41,"rejectedRevision":42,"reason":"..."}</c>. The last two
 /// properties are null unless a revision is rejected. <c>problem</c> says why the options fail with the revision in use.
-/// <c>rollout</c> is a <see cref="RolloutReport"/>, <c>sealing</c> a <see cref="SealingReport"/>, and <c>facts</c> a <see cref="FactsReport"/>.</para>
+/// <c>rollout</c> is a <see cref="RolloutReport"/>, <c>sealing</c> a <see cref="SealingReport"/>, and <c>facts</c> a
+/// <see cref="FactsReport"/>.</para>
 /// </summary>
 internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
 {

@@ -11,7 +11,8 @@ namespace Etcd.Configuration.Rollouts;
 /// </summary>
 internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> layers, TimeProvider clock)
 {
-    private readonly Channel<bool> _wakeUps = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private readonly Channel<bool> _wakeUps =
+        Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private (EtcdKey, long)[] _versions = [];
     private Candidate? _known;
 
@@ -75,7 +76,8 @@ internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> la
         EtcdOp<EtcdRangeResult>[] reads = ReadsOf(new EtcdRangeOptions { KeysOnly = keysOnly });
         // A commit changes all of a candidate's keys, so reading one of them distinguishes a commit from an abort.
         EtcdOp<EtcdRangeResult>[] stored = witness is null ? [] : [EtcdOp.Get(witness.Key, new EtcdRangeOptions { KeysOnly = true })];
-        EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads, .. stored]), new EtcdCallOptions { Timeout = timeout }, cancellation)
+        EtcdTxnResult result =
+            await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads, .. stored]), new EtcdCallOptions { Timeout = timeout }, cancellation)
             .ConfigureAwait(false);
         MayBeCommitted = witness is null || (result.ResultOf(stored[0]).Items is [var item] ? item.ModRevision : 0) != witness.BaseRevision;
         return [.. reads.SelectMany(read => result.ResultOf(read).Items).Where(static found => !RolloutKeys.IsCheck(found.Key))];

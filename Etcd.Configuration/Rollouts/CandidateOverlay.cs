@@ -9,7 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Configuration.Rollouts;
 
 /// <summary>A candidate's changes on top of one provider's stored settings.</summary>
-internal sealed class CandidateOverlay(Candidate candidate, LoadOptions options, SettingsFactory factory, SettingsValidator validator, ILogger log) : IOverlay
+internal sealed class CandidateOverlay(Candidate candidate, LoadOptions options, SettingsFactory factory, SettingsValidator validator, ILogger log)
+    : IOverlay
 {
     // Only the changes of keys that this provider reads.
     private readonly CandidateChange[] _changes = [.. candidate.Changes.Where(change => options.Keys.Any(s => s.Range.Contains(change.Key)))];
@@ -36,7 +37,8 @@ internal sealed class CandidateOverlay(Candidate candidate, LoadOptions options,
         // The newest key wins among those that differ in case only.
         long newest = view.ContentRevision + 1;
         return view.With(_changes.Select(change =>
-            (new EtcdKey(change.Key), change.Value is null ? null : new EtcdKeyValue(change.Key, SettingText.Encode(change.Value), newest, newest, 1))));
+            (new EtcdKey(change.Key),
+                change.Value is null ? null : new EtcdKeyValue(change.Key, SettingText.Encode(change.Value), newest, newest, 1))));
     }
 
     public async Task<SettingsSnapshot> BuildAsync(StoreView view, IReloadContext context)

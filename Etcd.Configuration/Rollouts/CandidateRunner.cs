@@ -10,7 +10,8 @@ namespace Etcd.Configuration.Rollouts;
 
 /// <summary>Validates, shows and withdraws candidates, through the provider's loop. Safe for concurrent use.</summary>
 internal sealed class CandidateRunner(
-    ReloadPort port, LoadOptions options, StoreReader reader, SettingsFactory factory, SettingsValidator validator, UserCallbackRunner callbacks, ILogger log)
+    ReloadPort port, LoadOptions options, StoreReader reader, SettingsFactory factory,
+    SettingsValidator validator, UserCallbackRunner callbacks, ILogger log)
 {
     private static readonly TimeSpan CommitReadTimeout = TimeSpan.FromSeconds(2);
 
@@ -21,7 +22,8 @@ internal sealed class CandidateRunner(
     /// <summary>The newest keys that the provider has read.</summary>
     public StoreView? View => port.State.View;
 
-    public CandidateOverlay OverlayOf(Candidate candidate, HealthSampler? sampler = null) => new(candidate, options, factory, validator, log) { Sampler = sampler };
+    public CandidateOverlay OverlayOf(Candidate candidate, HealthSampler? sampler = null) =>
+        new(candidate, options, factory, validator, log) { Sampler = sampler };
 
     /// <summary>Validates a candidate over the stored settings, also while another one runs. It changes and remembers nothing.</summary>
     public async Task<CandidateOutcome> CheckAsync(Candidate candidate, CancellationToken cancellation)
@@ -33,7 +35,8 @@ internal sealed class CandidateRunner(
         async Task<ExamineResult?> StartAsync(IReloadContext loop)
         {
             trying = TryAsync(OverlayOf(candidate), new DetachedContext(loop.State, callbacks, cancellation));
-            await ((Task)trying).WaitAsync(CheckHoldMax, options.TimeProvider.ForDeadlines, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)trying)
+                .WaitAsync(CheckHoldMax, options.TimeProvider.ForDeadlines, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return null;
         }
     }

@@ -37,7 +37,8 @@ internal sealed class CheckResponder(
 
     /// <summary>A folder's requests arrive on the watch of its candidates. Only a single key needs a watch of its own.</summary>
     public Task RunAsync(CancellationToken cancellation) =>
-        Task.WhenAll([RespondAsync(cancellation), .. _layers.Where(static layer => !layer.EndsWith('/')).Select(key => WatchAsync(key, cancellation))]);
+        Task.WhenAll(
+            [RespondAsync(cancellation), .. _layers.Where(static layer => !layer.EndsWith('/')).Select(key => WatchAsync(key, cancellation))]);
 
     /// <summary>Queues the requests in a batch. Any thread.</summary>
     public void OnBatch(EtcdWatchBatch batch)
@@ -46,7 +47,8 @@ internal sealed class CheckResponder(
             _requests.Writer.TryWrite(put.KeyValue);
     }
 
-    private static EtcdRange RequestsOf(string layer) => layer.EndsWith('/') ? RolloutKeys.CandidatesOf(layer) : EtcdRange.Single(RolloutKeys.Check(layer));
+    private static EtcdRange RequestsOf(string layer) =>
+        layer.EndsWith('/') ? RolloutKeys.CandidatesOf(layer) : EtcdRange.Single(RolloutKeys.Check(layer));
 
     private Task WatchAsync(string layer, CancellationToken cancellation) => RetriedWatch.RunAsync(
         client,

@@ -27,8 +27,10 @@ internal sealed partial class RolloutParticipant
     /// <summary>Returns the candidate that a process with these keys should start with, if any.</summary>
     public async Task<Candidate?> FindOfferAsync(StoreView view, CancellationToken cancellation)
     {
+        if (!layers.All(RolloutKeys.HasMirror))
+            return null;
         // At the view's revision, so that no commit can fall between the two reads.
-        if (!layers.All(RolloutKeys.HasMirror) || await TryReadAsync(view.Revision, cancellation).ConfigureAwait(false) is not { Restart.IsOpen: true } candidate)
+        if (await TryReadAsync(view.Revision, cancellation).ConfigureAwait(false) is not { Restart.IsOpen: true } candidate)
             return null;
         CandidateOverlay overlay = runner.OverlayOf(candidate);
         return overlay.Keys.Any() && overlay.Fits(view) && !candidate.Restart.OldBuilds.Contains(source.BuildId) ? candidate : null;
@@ -38,7 +40,8 @@ internal sealed partial class RolloutParticipant
     /// <returns>Null if the report has failed, or the candidate has ended.</returns>
     public async Task<IOverlay?> TryTakeAsync(Candidate candidate, long revision, CancellationToken cancellation)
     {
-        RolloutReport starting = _report with { Id = candidate.Id, State = CandidateState.Running, StartedWith = candidate.Id, NotReady = HostIsStarting };
+        RolloutReport starting =
+            _report with { Id = candidate.Id, State = CandidateState.Running, StartedWith = candidate.Id, NotReady = HostIsStarting };
         Task<bool> reported = reporter.ReportEarlyAsync(revision, starting);
         await ((Task)reported).WaitAsync(source.LoadTimeout, _clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
@@ -107,7 +110,8 @@ internal sealed partial class RolloutParticipant
 
         // A worker may fail before the first sample. A host that is told to stop during its start has not failed.
         bool hasHostFailed = _hasHostBegun && Health is { HasStarted: false, IsStopping: false };
-        return DescribeWorker(_hasHostBegun ? Health?.FailedWorkers.FirstOrDefault() : null) ?? known ?? (hasHostFailed ? "Its host failed to start; see its log." : null);
+        return DescribeWorker(_hasHostBegun ? Health?.FailedWorkers.FirstOrDefault() : null)
+            ?? known ?? (hasHostFailed ? "Its host failed to start; see its log." : null);
     }
 
     private void NoteInitialCandidate()

@@ -13,7 +13,8 @@ namespace Etcd.Configuration.Rollouts;
 /// It reverts without being told to: a candidate runs only while reads confirm that it exists, and never runs a second time.
 /// </summary>
 internal sealed partial class RolloutParticipant(
-    IEtcdClient client, IReadOnlyList<string> layers, CandidateRunner runner, StatusReporter reporter, EffectReporter effects, EtcdConfigurationSource source, ILogger log)
+    IEtcdClient client, IReadOnlyList<string> layers, CandidateRunner runner,
+    StatusReporter reporter, EffectReporter effects, EtcdConfigurationSource source, ILogger log)
     : IStateObserver
 {
     private const int EndedMax = 64;
@@ -154,10 +155,12 @@ internal sealed partial class RolloutParticipant(
         }
         else if (candidateOutcome.State is { } state)
         {
-            _report = effects.DescribeCandidate(_report with { Id = candidate.Id, State = state }, runner.OverlayOf(candidate).Keys, candidateOutcome.Settings);
+            _report = effects.DescribeCandidate(
+                _report with { Id = candidate.Id, State = state }, runner.OverlayOf(candidate).Keys, candidateOutcome.Settings);
             if (_isSampled)
             {
-                IReadOnlyList<string>? worse = await UnlessWokenAsync(sampler.FindWorseChecksAsync(timeout, cancellation), cancellation).ConfigureAwait(false);
+                IReadOnlyList<string>? worse =
+                    await UnlessWokenAsync(sampler.FindWorseChecksAsync(timeout, cancellation), cancellation).ConfigureAwait(false);
                 _report = _report with { WorseChecks = worse ?? _report.WorseChecks, Sample = _report.Sample + 1 };
             }
 
@@ -236,7 +239,8 @@ internal sealed partial class RolloutParticipant(
     {
         if (failure.ErrorId != EtcdErrorId.PermissionDenied || _report.Obstacle is not null)
             return;
-        _report = _report with { Obstacle = $"no permission to read '{string.Join("', '", layers.Select(static layer => layer.EndsWith('/') ? RolloutKeys.Mirror(layer) : RolloutKeys.Candidate(layer)))}'; a grant is noticed within 30 s" };
+        IEnumerable<string> needed = layers.Select(static layer => layer.EndsWith('/') ? RolloutKeys.Mirror(layer) : RolloutKeys.Candidate(layer));
+        _report = _report with { Obstacle = $"no permission to read '{string.Join("', '", needed)}'; a grant is noticed within 30 s" };
         ConfigurationLog.NoRollouts(log, _report.Obstacle);
     }
 }

@@ -56,7 +56,8 @@ internal sealed class SealedSettings(KeyRing keys) : ISettingsDecoder
             catch (Exception e) when (e is FormatException or EtcdConfigurationException)
             {
                 string? key = settings.KeyOf(name);
-                throw new EtcdConfigurationException($"The sealed value of '{name}'{(key is null ? "" : $" in '{key}'")} {SealedValue.CannotOpen}: {e.Message}.")
+                throw new EtcdConfigurationException(
+                    $"The sealed value of '{name}'{(key is null ? "" : $" in '{key}'")} {SealedValue.CannotOpen}: {e.Message}.")
                 {
                     Key = key,
                     IsRetryable = e is not FormatException,

@@ -43,7 +43,8 @@ internal sealed class ReadTracker
     public bool HasStarted { get; set; }
 
     /// <summary>The names that anything has asked for.</summary>
-    public IEnumerable<string> ReadNames => _uses.Where(static pair => Array.Exists(pair.Value, static use => use.ReadAt > 0)).Select(static pair => pair.Key);
+    public IEnumerable<string> ReadNames =>
+        _uses.Where(static pair => Array.Exists(pair.Value, static use => use.ReadAt > 0)).Select(static pair => pair.Key);
 
     public SettingUse[] this[string name] => _uses.GetValueOrDefault(name, []);
 

@@ -14,7 +14,8 @@ internal sealed record ConfigurationValidator(string Name, Func<EtcdValidationCo
     // When the validator last timed out. A start may try many revisions, and must not wait for the timeout each time.
     private long? _timedOutAt;
 
-    public IEnumerable<OptionsFailure> Run(IServiceProvider services, IConfiguration whole, IConfigurationProvider provider, SettingsSnapshot candidate)
+    public IEnumerable<OptionsFailure> Run(
+        IServiceProvider services, IConfiguration whole, IConfigurationProvider provider, SettingsSnapshot candidate)
     {
         if (_timedOutAt is { } last && TimeProvider.System.GetElapsedTime(last) < AsyncValidation.Timeout)
             return [Failure(new TimeoutException(), $"the validator took longer than {AsyncValidation.Timeout}.", static _ => true)];
@@ -44,6 +45,7 @@ internal sealed record ConfigurationValidator(string Name, Func<EtcdValidationCo
             return [Failure(e, rule, ValidationMessages.IsConversion(e) ? validationScope.Consulted : static _ => true)];
         }
 
-        OptionsFailure Failure(Exception error, string rule, Func<string, bool> consulted) => new(Name, error, rule, candidate, consulted) { IsAdvisory = true };
+        OptionsFailure Failure(Exception error, string rule, Func<string, bool> consulted) =>
+            new(Name, error, rule, candidate, consulted) { IsAdvisory = true };
     }
 }

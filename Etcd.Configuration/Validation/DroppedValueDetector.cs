@@ -21,18 +21,27 @@ internal sealed class DroppedValueDetector : IDisposable
     }
 
     /// <summary>Returns the dropped values as failures. Use it for options that were created despite the exceptions.</summary>
-    public IEnumerable<OptionsFailure> AsFailures(Type options, SettingsSnapshot candidate) =>
-    [
-        .. _thrown.Select(thrown => thrown.Name is { } name
-            ? new OptionsFailure(options.Name, thrown.Error, $"the element would be dropped: {ValidationMessages.Describe(thrown.Error, [])}", candidate, IsNamed(name)) { IsAdvisory = true }
-            : new OptionsFailure(options.Name, thrown.Error, "an element cannot be created, and would be dropped.", candidate, _validationScope.IsListed) { IsAdvisory = true }),
-        // The binder skips a single value in the place of a collection without any exception.
-        .. _validationScope.ValuesTakenForSections().Where(name => ValidationMessages.HasCollection(options, ConfigurationPath.GetSectionKey(name))).Select(name =>
-            new OptionsFailure(options.Name, new FormatException(name), "a list or a dictionary is needed, and a single value would be dropped.", candidate, IsNamed(name)) { IsAdvisory = true }),
-        // It takes a list in the place of a number for 0.
-        .. _validationScope.ListsRead().Where(name => ValidationMessages.HasOnlySingleValue(options, ConfigurationPath.GetSectionKey(name))).Select(name =>
-            new OptionsFailure(options.Name, new FormatException(name), "a single value is needed, and a list would be dropped.", candidate, IsNamed(name)) { IsAdvisory = true }),
-    ];
+    public IEnumerable<OptionsFailure> AsFailures(Type options, SettingsSnapshot candidate)
+    {
+        OptionsFailure Dropped(Exception error, string rule, Func<string, bool> consulted) =>
+            new(options.Name, error, rule, candidate, consulted) { IsAdvisory = true };
+        OptionsFailure Misshapen(string name, string rule) => Dropped(new FormatException(name), rule, IsNamed(name));
+
+        return
+        [
+            .. _thrown.Select(thrown => thrown.Name is { } name
+                ? Dropped(thrown.Error, $"the element would be dropped: {ValidationMessages.Describe(thrown.Error, [])}", IsNamed(name))
+                : Dropped(thrown.Error, "an element cannot be created, and would be dropped.", _validationScope.IsListed)),
+            // The binder skips a single value in the place of a collection without any exception.
+            .. _validationScope.ValuesTakenForSections()
+                .Where(name => ValidationMessages.HasCollection(options, ConfigurationPath.GetSectionKey(name)))
+                .Select(name => Misshapen(name, "a list or a dictionary is needed, and a single value would be dropped.")),
+            // It takes a list in the place of a number for 0.
+            .. _validationScope.ListsRead()
+                .Where(name => ValidationMessages.HasOnlySingleValue(options, ConfigurationPath.GetSectionKey(name)))
+                .Select(name => Misshapen(name, "a single value is needed, and a list would be dropped.")),
+        ];
+    }
 
     public void Dispose() => AppDomain.CurrentDomain.FirstChanceException -= OnException;
 

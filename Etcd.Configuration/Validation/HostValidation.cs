@@ -16,7 +16,8 @@ internal sealed class HostValidation(IServiceProvider host, IServiceCollection r
     private readonly ConcurrentDictionary<Type, OptionsProbe> _furtherProbes = new();
     private readonly FlagFilterValidator? _filters = FlagFilterValidator.Find(registrations);
     private readonly ConfigurationValidator[] _hooks =
-        [.. registrations.Where(static r => r.ServiceType == typeof(ConfigurationValidator)).Select(static r => r.ImplementationInstance).Cast<ConfigurationValidator>()];
+        [.. registrations.Where(static r => r.ServiceType == typeof(ConfigurationValidator))
+            .Select(static r => r.ImplementationInstance).Cast<ConfigurationValidator>()];
 
     public bool Checks(Type options) => _probes.ContainsKey(options);
 

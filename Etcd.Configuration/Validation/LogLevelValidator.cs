@@ -58,6 +58,9 @@ internal static class LogLevelValidator
     private static OptionsFailure Failure(string library, IConfigurationSection level, string[] known, SettingsSnapshot candidate)
     {
         string rule = $"'{level.Path}' must be one of {string.Join(", ", known)}.";
-        return new(library, new FormatException(rule), rule, candidate, name => name.Equals(level.Path, StringComparison.OrdinalIgnoreCase)) { IsAdvisory = true };
+        return new(library, new FormatException(rule), rule, candidate, name => name.Equals(level.Path, StringComparison.OrdinalIgnoreCase))
+        {
+            IsAdvisory = true,
+        };
     }
 }

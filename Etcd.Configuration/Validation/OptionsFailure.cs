@@ -47,7 +47,8 @@ internal sealed record OptionsFailure(string Options, Exception Error, string Ru
     /// <summary>Names the rule, and the changed keys that are most likely to break it.</summary>
     public EtcdConfigurationException Describe(SettingsSnapshot baseline)
     {
-        IEnumerable<string> blamed = Settings.ChangedSince(baseline).GroupBy(name => (IsMentioned(name), Consulted(name))).MaxBy(static same => same.Key)!;
+        IEnumerable<string> blamed =
+            Settings.ChangedSince(baseline).GroupBy(name => (IsMentioned(name), Consulted(name))).MaxBy(static same => same.Key)!;
         string[] keys = [.. blamed.Select(name => Settings.KeyOf(name) ?? baseline.KeyOf(name) ?? name).Distinct()];
         string list = string.Join(", ", keys.Take(KeysNamedMax).Select(key => $"'{key}'"));
         string more = keys.Length > KeysNamedMax ? $" and {keys.Length - KeysNamedMax} more" : "";

@@ -46,8 +46,11 @@ internal sealed class SettingsValidator(IConfigurationProvider provider, Func<Se
             : new($"The settings are not valid for the application's options: {rule}");
     }
 
-    /// <summary>Returns the failures with some settings. With a baseline, it also checks all options that were seen reading what has changed.</summary>
-    public async Task<IReadOnlyList<OptionsFailure>> RunAsync(OptionsCheck check, SettingsSnapshot settings, SettingsSnapshot? baseline, IReloadContext context)
+    /// <summary>
+    /// Returns the failures with some settings. With a baseline, it also checks all options that were seen reading what has changed.
+    /// </summary>
+    public async Task<IReadOnlyList<OptionsFailure>> RunAsync(
+        OptionsCheck check, SettingsSnapshot settings, SettingsSnapshot? baseline, IReloadContext context)
     {
         OptionsName[] further = baseline is null ? [] : reads!.OptionsThatRead(settings.ChangedSince(BaselineOf(baseline, context)));
         return await context.CallAsync("A validator", () => check(provider, settings, further)).ConfigureAwait(false);
@@ -64,7 +67,8 @@ internal sealed class SettingsValidator(IConfigurationProvider provider, Func<Se
         if (blamed is null && failures.Count > 0)
         {
             OptionsName[] further = [.. failures.Where(static f => f.IsIncidental).Select(static f => f.Instance!).Distinct()];
-            IReadOnlyList<OptionsFailure> before = await context.CallAsync("A validator", () => check(provider, earlier, further)).ConfigureAwait(false);
+            IReadOnlyList<OptionsFailure> before =
+                await context.CallAsync("A validator", () => check(provider, earlier, further)).ConfigureAwait(false);
             blamed = failures.FirstOrDefault(f => f.IsCausedByChange(baseline, before));
         }
 

@@ -42,8 +42,9 @@ internal static partial class ValidationMessages
             return string.Join(" ", invalid.Failures.Select(text => Describe(text, invalid.OptionsType, validators)).Distinct().Take(RulesMax));
         return Conversion.Match(error.Message) is { Success: true } match
             ? $"the value cannot be converted to {match.Groups[1].Value}."
-            : error.Message.StartsWith("'ErrorOnUnknownConfiguration' was set", StringComparison.Ordinal) ? "they have no such property, or it has the wrong shape."
-            : $"binding failed with {FailureCause.Of(error)}.";
+            : error.Message.StartsWith("'ErrorOnUnknownConfiguration' was set", StringComparison.Ordinal)
+                ? "they have no such property, or it has the wrong shape."
+                : $"binding failed with {FailureCause.Of(error)}.";
     }
 
     public static bool Mentions(string message, string word) =>

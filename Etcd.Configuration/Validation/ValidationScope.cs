@@ -29,7 +29,8 @@ internal sealed class ValidationScope(IConfigurationProvider provider, SettingsS
     public string? LastRead { get; private set; }
 
     /// <summary>Returns the validation scope that replaces a provider's settings on this thread, if any.</summary>
-    public static ValidationScope? Of(IConfigurationProvider provider) => _current is { } validationScope && validationScope._provider == provider ? validationScope : null;
+    public static ValidationScope? Of(IConfigurationProvider provider) =>
+        _current is { } validationScope && validationScope._provider == provider ? validationScope : null;
 
     /// <summary>Creates options from the candidate, and returns the failures; empty if there are no failures.</summary>
     public static IEnumerable<OptionsFailure> Run(
@@ -74,7 +75,8 @@ internal sealed class ValidationScope(IConfigurationProvider provider, SettingsS
         && Candidate.TryGet(name, out string? value) && !string.IsNullOrEmpty(value));
 
     /// <summary>The whole lists whose own name was read, but none of whose items.</summary>
-    public IEnumerable<string> ListsRead() => _read.Where(name => candidate.Values.TryGetValue(name, out string? value) && value is WholeList.WithItems
+    public IEnumerable<string> ListsRead() => _read.Where(name =>
+        candidate.Values.TryGetValue(name, out string? value) && value is WholeList.WithItems
         && !candidate.Index.ChildrenOf(name).Exists(item => _read.Contains($"{name}:{item}")));
 
     /// <summary>Whether a setting is in a section that was listed.</summary>
@@ -102,7 +104,8 @@ internal sealed class ValidationScope(IConfigurationProvider provider, SettingsS
         public override bool TryGet(string key, out string? value) => (value = validationScope.Within(() => whole[key])) is not null;
 
         public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath) =>
-            validationScope.Within(() => (parentPath is null ? whole : whole.GetSection(parentPath)).GetChildren().Select(static child => child.Key).ToList());
+            validationScope.Within(
+                () => (parentPath is null ? whole : whole.GetSection(parentPath)).GetChildren().Select(static child => child.Key).ToList());
 
         public override void Set(string key, string? value) => throw new NotSupportedException("A candidate configuration is read-only.");
     }

@@ -21,7 +21,8 @@ public static class EtcdBrowserBuilderExtensions
     /// </code>
     /// </example>
     public static IResourceBuilder<EtcdClusterResource> WithBrowser(
-        this IResourceBuilder<EtcdClusterResource> cluster, Action<IResourceBuilder<EtcdBrowserResource>>? configure = null, [ResourceName] string? name = null)
+        this IResourceBuilder<EtcdClusterResource> cluster,
+        Action<IResourceBuilder<EtcdBrowserResource>>? configure = null, [ResourceName] string? name = null)
     {
         ArgumentNullException.ThrowIfNull(cluster);
 
@@ -40,7 +41,8 @@ public static class EtcdBrowserBuilderExtensions
             .WithArgs("--cluster-name", cluster.Resource.Name, "--restart-with", RestartRequest.Program)
             // It contains the password, so it is not an argument, which other users could read. A callback also sees later With calls.
             .WithEnvironment(context => context.EnvironmentVariables["ConnectionStrings__etcd"] = cluster.Resource.OwnConnectionString)
-            .WithEnvironment(context => cluster.Resource.Sealed.ForEach(s => context.EnvironmentVariables[$"ETCD_BROWSER_PUBLIC_KEY_{s.Service}"] = s.PublicKey))
+            .WithEnvironment(
+                context => cluster.Resource.Sealed.ForEach(s => context.EnvironmentVariables[$"ETCD_BROWSER_PUBLIC_KEY_{s.Service}"] = s.PublicKey))
             .WithEnvironment("DOTNET_ROOT", PackagedProgram.DotnetRoot)
             .WithEnvironment(LocalRuntime.Configure)
             .WithHttpHealthCheck("/ready")

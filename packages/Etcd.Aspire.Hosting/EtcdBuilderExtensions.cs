@@ -17,7 +17,8 @@ public static class EtcdBuilderExtensions
 {
     private const int MembersMax = 7;
 
-    private static readonly CustomResourceSnapshot Hidden = new() { ResourceType = "Executable", Properties = [], State = KnownResourceStates.NotStarted, IsHidden = true };
+    private static readonly CustomResourceSnapshot Hidden =
+        new() { ResourceType = "Executable", Properties = [], State = KnownResourceStates.NotStarted, IsHidden = true };
 
     /// <summary>
     /// Adds an etcd cluster of one member; <see cref="WithMembers"/> changes that. The members are processes on this machine and need no Docker.
@@ -35,7 +36,8 @@ public static class EtcdBuilderExtensions
     /// </code>
     /// </example>
     public static IResourceBuilder<EtcdClusterResource> AddEtcd(
-        this IDistributedApplicationBuilder builder, [ResourceName] string name, int? port = null, IResourceBuilder<ParameterResource>? password = null)
+        this IDistributedApplicationBuilder builder, [ResourceName] string name,
+        int? port = null, IResourceBuilder<ParameterResource>? password = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -106,7 +108,8 @@ public static class EtcdBuilderExtensions
     /// <param name="path">The directory, relative to the AppHost's. Each member gets a subdirectory.</param>
     /// <param name="isFresh">Whether to delete the existing data at each start. False by default.</param>
     /// <returns>The cluster, for chaining.</returns>
-    public static IResourceBuilder<EtcdClusterResource> WithDataDirectory(this IResourceBuilder<EtcdClusterResource> cluster, string path, bool isFresh = false)
+    public static IResourceBuilder<EtcdClusterResource> WithDataDirectory(
+        this IResourceBuilder<EtcdClusterResource> cluster, string path, bool isFresh = false)
     {
         ArgumentNullException.ThrowIfNull(cluster);
         ArgumentException.ThrowIfNullOrEmpty(path);
@@ -140,7 +143,8 @@ public static class EtcdBuilderExtensions
     /// <param name="cluster">The cluster.</param>
     /// <param name="password">The password. Existing data keeps the password that it was created with.</param>
     /// <returns>The cluster, for chaining.</returns>
-    public static IResourceBuilder<EtcdClusterResource> WithPassword(this IResourceBuilder<EtcdClusterResource> cluster, IResourceBuilder<ParameterResource> password)
+    public static IResourceBuilder<EtcdClusterResource> WithPassword(
+        this IResourceBuilder<EtcdClusterResource> cluster, IResourceBuilder<ParameterResource> password)
     {
         ArgumentNullException.ThrowIfNull(cluster);
         ArgumentNullException.ThrowIfNull(password);

@@ -50,7 +50,9 @@ public static class EtcdPublishBuilderExtensions
         return cluster;
     }
 
-    /// <summary>Tells <see cref="PublishAsEtcdChart"/> where a service runs. <c>kubectl apply -k</c> fails if its Deployment does not match.</summary>
+    /// <summary>
+    /// Tells <see cref="PublishAsEtcdChart"/> where a service runs. <c>kubectl apply -k</c> fails if its Deployment does not match.
+    /// </summary>
     /// <typeparam name="T">The service's resource type.</typeparam>
     /// <param name="service">The service.</param>
     /// <param name="name">
@@ -65,7 +67,8 @@ public static class EtcdPublishBuilderExtensions
     /// <returns>The service, for chaining.</returns>
     /// <exception cref="ArgumentException">Kubernetes does not allow one of the names.</exception>
     public static IResourceBuilder<T> WithEtcdDeployment<T>(
-        this IResourceBuilder<T> service, string? name = null, string? container = null, string? serviceAccount = null, string? serviceNamespace = null)
+        this IResourceBuilder<T> service, string? name = null, string? container = null,
+        string? serviceAccount = null, string? serviceNamespace = null)
         where T : IResourceWithEnvironment
     {
         ArgumentNullException.ThrowIfNull(service);
@@ -77,10 +80,13 @@ public static class EtcdPublishBuilderExtensions
             Label(serviceNamespace, nameof(serviceNamespace)));
         return service.WithAnnotation(deployment, ResourceAnnotationMutationBehavior.Replace);
 
-        static string? Subdomain(string? name, string parameter) => name is null ? null : string.Join('.', name.Split('.').Select(part => Label(part, parameter)));
+        static string? Subdomain(string? name, string parameter) =>
+            name is null ? null : string.Join('.', name.Split('.').Select(part => Label(part, parameter)));
     }
 
-    /// <summary>Publishes the cluster without a backup. Publishing needs either this or <c>WithArchive</c>, which then applies only to local runs.</summary>
+    /// <summary>
+    /// Publishes the cluster without a backup. Publishing needs either this or <c>WithArchive</c>, which then applies only to local runs.
+    /// </summary>
     /// <param name="cluster">The cluster.</param>
     /// <returns>The cluster, for chaining.</returns>
     public static IResourceBuilder<EtcdClusterResource> PublishWithoutArchive(this IResourceBuilder<EtcdClusterResource> cluster)
@@ -116,7 +122,9 @@ public static class EtcdPublishBuilderExtensions
         return cluster;
     }
 
-    /// <summary>Declares that settings are no secrets, although they look so. <see cref="PublishAsEtcdChart"/> then writes them into its files.</summary>
+    /// <summary>
+    /// Declares that settings are no secrets, although they look so. <see cref="PublishAsEtcdChart"/> then writes them into its files.
+    /// </summary>
     /// <param name="cluster">The cluster.</param>
     /// <param name="names">Names of settings as their files have them, such as <c>Maps:ApiKey</c>, or of members' variables and flags.</param>
     /// <returns>The cluster, for chaining.</returns>
@@ -152,7 +160,8 @@ public static class EtcdPublishBuilderExtensions
         if (it.IsPublished)
         {
             it.PublishedTls = new PublishedTls(
-                it.PublishedTls?.IssuingCa ?? Add("issuing-ca", "ETCD_ISSUING_CA"), it.PublishedTls?.CaData ?? Add("ca-data", "ETCDCTL_CACERT_DATA"), plaintext);
+                it.PublishedTls?.IssuingCa ?? Add("issuing-ca", "ETCD_ISSUING_CA"),
+                it.PublishedTls?.CaData ?? Add("ca-data", "ETCDCTL_CACERT_DATA"), plaintext);
         }
 
         return cluster;
@@ -163,7 +172,9 @@ public static class EtcdPublishBuilderExtensions
             $"Run 'etcdctl make-ca' once, and store both values with your pipeline's secrets. This is {printed}.")).Resource;
     }
 
-    /// <summary>Publishes the key browser as the container <c>{cluster}-browser</c>. People sign in, and the cluster decides their permissions.</summary>
+    /// <summary>
+    /// Publishes the key browser as the container <c>{cluster}-browser</c>. People sign in, and the cluster decides their permissions.
+    /// </summary>
     /// <remarks>The cluster needs <c>WithPassword</c>, but the browser never gets that password. Run one replica, behind a proxy with HTTPS.
     /// With <see cref="PublishAsEtcdChart"/>, the chart runs it, by default from the members' image name with "-browser" appended.</remarks>
     /// <param name="cluster">The cluster.</param>

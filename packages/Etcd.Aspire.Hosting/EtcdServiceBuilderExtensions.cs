@@ -66,7 +66,8 @@ public static class EtcdServiceBuilderExtensions
         string userName = ServiceUser.NameFrom(name ?? service.Resource.Name, nameof(name));
         string? applicationName = name is null ? ServiceHost.ApplicationNameOf(service.Resource) : null;
         var keys = new ServicePrefixes(applicationName ?? name ?? service.Resource.Name, userName, settingsPrefix);
-        service.WithEtcdUser(cluster, [.. keys.Read, .. read ?? []], [.. keys.ReadWrite(locks), .. readWrite ?? []], userName, connectionName, limits);
+        service.WithEtcdUser(
+            cluster, [.. keys.Read, .. read ?? []], [.. keys.ReadWrite(locks), .. readWrite ?? []], userName, connectionName, limits);
         if (applicationName is null)
             service.WithEnvironment("Aspire__Etcd__Configuration__ServiceName", keys.SettingsName);
 

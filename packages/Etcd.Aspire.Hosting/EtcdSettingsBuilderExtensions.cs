@@ -7,7 +7,8 @@ namespace Aspire.Hosting;
 public static class EtcdSettingsBuilderExtensions
 {
     private const string KeyAdvice = "Every deployment needs the key that the values were sealed for. Pass the output of "
-        + "'openssl base64 -A -in service.key'. For a new one, run 'openssl genrsa -out service.key 3072', and seal for 'openssl pkey -in service.key -pubout'.";
+        + "'openssl base64 -A -in service.key'. "
+        + "For a new one, run 'openssl genrsa -out service.key 3072', and seal for 'openssl pkey -in service.key -pubout'.";
 
     /// <summary>
     /// Imports a settings file at each start, before the resources that wait for the cluster start. Settings follow the file, except
@@ -73,7 +74,8 @@ public static class EtcdSettingsBuilderExtensions
         if (cluster.Resource.Sealed.Exists(other => other.Prefix == settings.Prefix)
             || builder.Resources.OfType<EtcdClusterResource>().Any(any => any.Sealed.Exists(other => other.Service == settings.Service)))
         {
-            throw new ArgumentException("Call WithSealedSettings once per service, with a prefix of its own: no service can open another's values.", nameof(prefix));
+            throw new ArgumentException(
+                "Call WithSealedSettings once per service, with a prefix of its own: no service can open another's values.", nameof(prefix));
         }
 
         cluster.Resource.Sealed.Add(settings);

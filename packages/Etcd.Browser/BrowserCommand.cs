@@ -157,7 +157,8 @@ internal sealed class BrowserCommand : RootCommand
         if ((ca ?? cert ?? key) is not null)
         {
             store.Tls ??= new EtcdTlsOptions();
-            (store.Tls.CaFile, store.Tls.CertFile, store.Tls.KeyFile) = (ca ?? store.Tls.CaFile, cert ?? store.Tls.CertFile, key ?? store.Tls.KeyFile);
+            (store.Tls.CaFile, store.Tls.CertFile, store.Tls.KeyFile) =
+                (ca ?? store.Tls.CaFile, cert ?? store.Tls.CertFile, key ?? store.Tls.KeyFile);
         }
 
         return store;

@@ -30,14 +30,16 @@ internal sealed class EtcdctlCommand : ProgramCommand
         Global = new GlobalFlags(this);
         ConsoleCommand[] all =
         [
-            new GetCommand(), new PutCommand(), new DelCommand(), new TxnCommand(), new CompactionCommand(), new RollbackCommand(), new WatchCommand(), LeaseCommands.Create(),
+            new GetCommand(), new PutCommand(), new DelCommand(), new TxnCommand(),
+            new CompactionCommand(), new RollbackCommand(), new WatchCommand(), LeaseCommands.Create(),
             ConfigCommand.CreateFamily(),
             .. ClusterCommands.All,
             new LockCommand(), new ElectCommand(), LocksCommands.Create(),
             .. WorkCommand.All,
             .. UserCommands.All,
             .. UtilityCommands.All,
-            new VersionCommand(Name, CommandGroups.Utility), new OptionsCommand(CommandGroups.Utility), new CompletionCommand(Name, CommandGroups.Utility),
+            new VersionCommand(Name, CommandGroups.Utility), new OptionsCommand(CommandGroups.Utility),
+            new CompletionCommand(Name, CommandGroups.Utility),
             new HelpCommand(CommandGroups.Utility),
         ];
         Add(all);

@@ -65,7 +65,8 @@ public sealed class EtcdMutex
     {
         Successor? successor = CombinesHandoffs ? new Successor(_key, _waitQueue) : null;
         LocalLocks.Hold? hold = await LockCalls.AfterEarlierRequestsAsync(
-            _session, timeout, token => _session.TryEnterAsync(_key, timeout.IsZero ? null : successor, timeout.Elapsed, token), cancellation).ConfigureAwait(false);
+            _session, timeout, token => _session.TryEnterAsync(_key, timeout.IsZero ? null : successor, timeout.Elapsed, token),
+            cancellation).ConfigureAwait(false);
         if (hold is null)
         {
             // The other local caller may not hold the lock, but only be waiting out an outage. This read fails in that case.
@@ -91,8 +92,10 @@ public sealed class EtcdMutex
 
     private async ValueTask<bool> JoinAsync(WaitQueueKey own, LockTimeout timeout, CancellationToken cancellation)
     {
-        CreateKeyResult look = await own.CreateAsync(EtcdCompare.NotExists(_key), _session.DescribeHolder(), _waitQueue.Count(), cancellation).ConfigureAwait(false);
-        return _waitQueue.CountProvesFront(look.Others, _key) || await own.TryWaitAsync(_waitQueue, timeout.Elapsed, cancellation).ConfigureAwait(false);
+        CreateKeyResult look =
+            await own.CreateAsync(EtcdCompare.NotExists(_key), _session.DescribeHolder(), _waitQueue.Count(), cancellation).ConfigureAwait(false);
+        return _waitQueue.CountProvesFront(look.Others, _key)
+            || await own.TryWaitAsync(_waitQueue, timeout.Elapsed, cancellation).ConfigureAwait(false);
     }
 
     // Create the key only if no one is waiting, so that a try never delays others.

@@ -339,7 +339,8 @@ internal sealed class WaitQueueKey(EtcdSession session, EtcdKey key, LocalLocks.
         try
         {
             next._wasUnknown = true;
-            EtcdTxnResult result = await session.Client.Kv.CommitAsync(replace, new EtcdCallOptions { Timeout = timeout }, session.ClientEnding).ConfigureAwait(false);
+            EtcdTxnResult result =
+                await session.Client.Kv.CommitAsync(replace, new EtcdCallOptions { Timeout = timeout }, session.ClientEnding).ConfigureAwait(false);
             next._wasUnknown = isRepeat;
             if (result.Succeeded)
                 next.Revision = result.Revision;

@@ -14,7 +14,9 @@ namespace Etcd.Configuration;
 public sealed record EtcdInstanceReport(
     string Service, string Instance, IReadOnlyList<string> Layers, long Revision, long? RejectedRevision = null, string? Reason = null)
 {
-    /// <summary>Why the instance fails with <see cref="Revision"/>: options that validation does not cover have thrown, or a listener is blocked.</summary>
+    /// <summary>
+    /// Why the instance fails with <see cref="Revision"/>: options that validation does not cover have thrown, or a listener is blocked.
+    /// </summary>
     public string? Problem { get; init; }
 
     /// <summary>

@@ -8,9 +8,13 @@ internal sealed record FactsReport(IReadOnlyDictionary<string, EtcdSettingFact[]
 {
     /// <param name="key">A key that the provider selects.</param>
     /// <param name="modRevision">0 if it is deleted.</param>
-    public KeyFacts Of(string key, long modRevision) => Keys.TryGetValue(key, out EtcdSettingFact[]? facts) ? new([.. facts?.OfType<EtcdSettingFact>() ?? []])
-        : (modRevision == 0 ? OmitsDeletions : modRevision <= CompleteAfter) ? KeyFacts.Unknown("the instance's report is full")
-        : KeyFacts.InEffect;
+    public KeyFacts Of(string key, long modRevision)
+    {
+        if (Keys.TryGetValue(key, out EtcdSettingFact[]? facts))
+            return new([.. facts?.OfType<EtcdSettingFact>() ?? []]);
+        bool mayBeOmitted = modRevision == 0 ? OmitsDeletions : modRevision <= CompleteAfter;
+        return mayBeOmitted ? KeyFacts.Unknown("the instance's report is full") : KeyFacts.InEffect;
+    }
 }
 
 /// <summary>All facts about one key in one provider.</summary>
@@ -24,9 +28,7 @@ internal sealed record KeyFacts(IReadOnlyList<EtcdSettingFact> All)
     {
         (true, true, _) or (true, _, true) or (_, true, true) => EtcdSettingEffect.Mixed,
         (_, true, _) => EtcdSettingEffect.NeedsRestart,
-        (true, _, _) => All.All(static fact => fact.Kind is EtcdSettingFactKind.Rebuilt or EtcdSettingFactKind.ReadAgain or EtcdSettingFactKind.StartedWith)
-            ? EtcdSettingEffect.Reloaded
-            : EtcdSettingEffect.Mixed,
+        (true, _, _) => All.All(IsUpToDate) ? EtcdSettingEffect.Reloaded : EtcdSettingEffect.Mixed,
         _ when Has(EtcdSettingFactKind.NotRead) => EtcdSettingEffect.NotRead,
         _ when Has(EtcdSettingFactKind.NotReadAgain) || Has(EtcdSettingFactKind.Unknown) || All.Count == 0 => EtcdSettingEffect.Unknown,
         _ => Has(EtcdSettingFactKind.Overridden) ? EtcdSettingEffect.Overridden : EtcdSettingEffect.InEffect,
@@ -53,6 +55,9 @@ internal sealed record KeyFacts(IReadOnlyList<EtcdSettingFact> All)
         EtcdSettingEffect.NotRead => -1,
         _ => Severity(effect),
     };
+
+    private static bool IsUpToDate(EtcdSettingFact fact) =>
+        fact.Kind is EtcdSettingFactKind.Rebuilt or EtcdSettingFactKind.ReadAgain or EtcdSettingFactKind.StartedWith;
 
     public bool Has(EtcdSettingFactKind kind) => All.Any(fact => fact.Kind == kind);
 

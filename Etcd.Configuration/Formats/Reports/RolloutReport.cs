@@ -140,7 +140,8 @@ internal readonly record struct SignalReport(CallCounts Current, CallCounts Cand
 /// </param>
 /// <param name="IsTentative">Whether it may still be a spike. A tentative symptom only keeps the stage from ending.</param>
 /// <param name="HasEnded">Whether it only shows in earlier calls.</param>
-internal sealed record Symptom(string Subject, string Effect, string Evidence, bool IsObjection = false, bool IsTentative = false, bool HasEnded = false);
+internal sealed record Symptom(
+    string Subject, string Effect, string Evidence, bool IsObjection = false, bool IsTentative = false, bool HasEnded = false);
 
 /// <param name="Route">Its method and template.</param>
 /// <param name="Effect">The kind of problem, as in <see cref="Symptom"/>.</param>
@@ -184,7 +185,8 @@ internal readonly record struct CallCounts(long Total, long Failed)
         reference = reference with { Total = Math.Max(reference.Total, ReferenceMin) };
         return 2 * (LogLikelihood(this) + LogLikelihood(reference) - LogLikelihood(this + reference)) >= Significance;
 
-        static double LogLikelihood(CallCounts callCounts) => Term(callCounts.Failed, callCounts.Total) + Term(callCounts.Total - callCounts.Failed, callCounts.Total);
+        static double LogLikelihood(CallCounts callCounts) =>
+            Term(callCounts.Failed, callCounts.Total) + Term(callCounts.Total - callCounts.Failed, callCounts.Total);
 
         static double Term(long count, long total) => count <= 0 || count >= total ? 0 : count * Math.Log((double)count / total);
     }

@@ -47,7 +47,8 @@ internal static class PemKeys
             if (kind == "PUBLIC" && pem.Contains("PRIVATE KEY", StringComparison.Ordinal))
                 throw new EtcdConfigurationException($"{origin} has a private key. Use only its public key: openssl pkey -in FILE -pubout");
             // Concatenated files may have a byte order mark or no line end between them.
-            foreach (string block in pem.Replace('\uFEFF', '\n').Split("-----BEGIN ").Where(block => block.Contains($"{kind} KEY-----", StringComparison.Ordinal)))
+            string[] blocks = pem.Replace('\uFEFF', '\n').Split("-----BEGIN ");
+            foreach (string block in blocks.Where(block => block.Contains($"{kind} KEY-----", StringComparison.Ordinal)))
             {
                 keys.Add(RSA.Create());
                 keys[^1].ImportFromPem("-----BEGIN " + block);
@@ -58,7 +59,8 @@ internal static class PemKeys
         catch (Exception e) when (e is FormatException or ArgumentException or CryptographicException)
         {
             keys.ForEach(static key => key.Dispose());
-            throw new EtcdConfigurationException($"{origin} is not an RSA {kind} KEY of at least {BitsMin} bits, in PEM format and without a passphrase.");
+            throw new EtcdConfigurationException(
+                $"{origin} is not an RSA {kind} KEY of at least {BitsMin} bits, in PEM format and without a passphrase.");
         }
     }
 }

@@ -36,7 +36,8 @@ internal sealed partial class DocumentWriter(IReadOnlyDictionary<string, string?
     {
         using var text = new StringWriter(CultureInfo.InvariantCulture);
         var emitter = new Emitter(text, EmitterSettings.Default.WithNewLine("\n"));
-        ParsingEvent[] events = [new StreamStart(), new DocumentStart(), .. EventsOf(Section(settings, "", 1)), new DocumentEnd(true), new StreamEnd()];
+        ParsingEvent[] events =
+            [new StreamStart(), new DocumentStart(), .. EventsOf(Section(settings, "", 1)), new DocumentEnd(true), new StreamEnd()];
         foreach (ParsingEvent next in events)
             emitter.Emit(next);
         return text.ToString();

@@ -33,13 +33,15 @@ internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnap
         List<FolderSnapshot> parents = [];
         foreach (string parent in HistoryKeys.ParentsOf(now.Prefix).Select(HistoryKeys.Entries))
         {
-            await UnlessDeniedAsync(parent, async () => parents.Add(await FolderSnapshot.ReadAsync(kv, parent, now.Revision, cancellation).ConfigureAwait(false)))
+            await UnlessDeniedAsync(
+                parent, async () => parents.Add(await FolderSnapshot.ReadAsync(kv, parent, now.Revision, cancellation).ConfigureAwait(false)))
                 .ConfigureAwait(false);
         }
 
         EtcdSettingChange[] known =
         [
-            .. outside.Concat(parents.Append(history.Stored).SelectMany(static f => f.Items.Values).Select(EntryOf)).SelectMany(static e => e?.Changes ?? []),
+            .. outside.Concat(parents.Append(history.Stored).SelectMany(static f => f.Items.Values).Select(EntryOf))
+                .SelectMany(static e => e?.Changes ?? []),
             .. now.Items.Keys.Select(key => new EtcdSettingChange(key, null, now.TextOf(key))),
         ];
         string[] keys = SelectKeys(known);
@@ -62,13 +64,15 @@ internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnap
     private static EtcdSettingsHistoryEntry? EntryOf(EtcdKeyValue item)
     {
         string key = item.Key.ToString();
-        bool isEntry = key.EndsWith(HistoryKeys.EntrySuffix, StringComparison.Ordinal) || key.EndsWith(RolloutKeys.RecordSuffix, StringComparison.Ordinal);
+        bool isEntry =
+            key.EndsWith(HistoryKeys.EntrySuffix, StringComparison.Ordinal) || key.EndsWith(RolloutKeys.RecordSuffix, StringComparison.Ordinal);
         return isEntry ? HistorySnapshot.ParseEntry(item) : null;
     }
 
     private bool IsIn(string section, string key) => (now.NameOf(key) + ":").StartsWith(section + ":", StringComparison.OrdinalIgnoreCase);
 
-    private bool IsSelected(string key) => RolloutKeys.Covers(now.Prefix, key) && (sections.Count == 0 || sections.Any(section => IsIn(section, key)));
+    private bool IsSelected(string key) =>
+        RolloutKeys.Covers(now.Prefix, key) && (sections.Count == 0 || sections.Any(section => IsIn(section, key)));
 
     // A typo must not look like a purge that found nothing left to do.
     private string[] SelectKeys(EtcdSettingChange[] known)
@@ -82,7 +86,10 @@ internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnap
     private string[] FindCopies(EtcdSettingChange[] known)
     {
         (string Key, string Value)[] values =
-            [.. (from c in known from value in new[] { c.OldValue, c.NewValue }.OfType<string>() where !SettingText.IsPlaceholder(value) select (c.Key, value)).Distinct()];
+            [.. (from c in known
+                from value in new[] { c.OldValue, c.NewValue }.OfType<string>()
+                where !SettingText.IsPlaceholder(value)
+                select (c.Key, value)).Distinct()];
         ILookup<bool, (string Key, string Value)> isPurged = values.ToLookup(found => IsSelected(found.Key) && found.Value != now.TextOf(found.Key));
         (string Key, string Value)[] secrets =
         [
@@ -132,7 +139,9 @@ internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnap
         if (EntryOf(item) is { } entry)
         {
             EtcdSettingsHistoryEntry purged = Purge(entry);
-            return purged.Changes.SequenceEqual(entry.Changes) ? null : JsonSerializer.SerializeToUtf8Bytes(purged, SettingsJson.Stored.EtcdSettingsHistoryEntry);
+            return purged.Changes.SequenceEqual(entry.Changes)
+                ? null
+                : JsonSerializer.SerializeToUtf8Bytes(purged, SettingsJson.Stored.EtcdSettingsHistoryEntry);
         }
 
         string folder = HistoryKeys.FolderOf(item.Key.ToString());

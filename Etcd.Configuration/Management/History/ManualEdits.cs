@@ -49,7 +49,8 @@ internal static class ManualEdits
     /// <param name="plan">The import.</param>
     /// <param name="history">The history, newest first.</param>
     /// <param name="imported">The hashes, if there are any.</param>
-    public static EtcdSettingsHistoryEntry[] OverwrittenBy(EtcdSettingsPlan plan, IEnumerable<EtcdSettingsHistoryEntry> history, EtcdKeyValue? imported)
+    public static EtcdSettingsHistoryEntry[] OverwrittenBy(
+        EtcdSettingsPlan plan, IEnumerable<EtcdSettingsHistoryEntry> history, EtcdKeyValue? imported)
     {
         SortedDictionary<ulong, ulong> hashes = Parse(imported);
         long importedAt = hashes.TryGetValue(RevisionSlot, out ulong revision) ? (long)revision : imported?.ModRevision ?? 0;

@@ -25,5 +25,6 @@ public sealed class EtcdKeyEffect
     public IReadOnlyList<EtcdInstanceReport> Instances { get; init; } = [];
 
     /// <summary>The facts in words, such as <c>not read (did you mean Shop:Limit?)</c>.</summary>
-    public string Description => (Effect == EtcdSettingEffect.Mixed ? "mixed: " : "") + string.Join("; ", Facts.DefaultIfEmpty(new(EtcdSettingFactKind.Unknown)));
+    public string Description =>
+        (Effect == EtcdSettingEffect.Mixed ? "mixed: " : "") + string.Join("; ", Facts.DefaultIfEmpty(new(EtcdSettingFactKind.Unknown)));
 }

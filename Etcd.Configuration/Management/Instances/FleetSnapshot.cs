@@ -23,7 +23,8 @@ internal sealed class FleetSnapshot(
             where report.Facts is not null
             from pair in report.Facts!.Keys
             where pair.Key.StartsWith(now.Prefix, StringComparison.Ordinal)
-            where now.Items.ContainsKey(pair.Key) || report.Facts!.Of(pair.Key, 0).Effect is EtcdSettingEffect.NeedsRestart or EtcdSettingEffect.Mixed or EtcdSettingEffect.Unknown
+            where now.Items.ContainsKey(pair.Key)
+                || report.Facts!.Of(pair.Key, 0).Effect is EtcdSettingEffect.NeedsRestart or EtcdSettingEffect.Mixed or EtcdSettingEffect.Unknown
             select pair.Key);
     }
 
@@ -31,7 +32,9 @@ internal sealed class FleetSnapshot(
 
     private IEnumerable<EtcdKeyEffect> EffectsOf(string key) => reports.Where(report => report.Reads(key))
         .GroupBy(static report => (report.Service, report.Instance, report.Rollout?.Process))
-        .GroupBy(providers => providers.Select(report => FactsOf(report, key)).MaxBy(static f => KeyFacts.Precedence(f.Effect))!, static providers => providers.First())
+        .GroupBy(
+            providers => providers.Select(report => FactsOf(report, key)).MaxBy(static f => KeyFacts.Precedence(f.Effect))!,
+            static providers => providers.First())
         .OrderByDescending(static same => KeyFacts.Severity(same.Key.Effect))
         .Select(same => EffectOf(key, same.Key, [.. same]))
         .DefaultIfEmpty(EffectOf(key, KeyFacts.Unknown($"no instance{ofServices} reports this key"), []));
@@ -39,7 +42,15 @@ internal sealed class FleetSnapshot(
     private static EtcdKeyEffect EffectOf(string key, KeyFacts facts, EtcdInstanceReport[] instances)
     {
         EtcdSettingFact? leading = facts.All.MaxBy(static fact => KeyFacts.Severity(new KeyFacts([fact]).Effect));
-        return new() { Key = key, Effect = facts.Effect, Facts = facts.All, Detail = leading?.Detail, Setting = leading?.Setting, Instances = instances };
+        return new()
+        {
+            Key = key,
+            Effect = facts.Effect,
+            Facts = facts.All,
+            Detail = leading?.Detail,
+            Setting = leading?.Setting,
+            Instances = instances,
+        };
     }
 
     private KeyFacts FactsOf(EtcdInstanceReport report, string key) =>

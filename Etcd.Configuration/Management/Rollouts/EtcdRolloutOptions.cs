@@ -7,7 +7,8 @@ public sealed record EtcdRolloutOptions
     /// The stages; by default one instance, 25% and 100%. A stage that adds no instance is skipped. The commit reaches all
     /// remaining instances.
     /// </summary>
-    public IReadOnlyList<EtcdRolloutStage> Stages { get; init; } = [EtcdRolloutStage.Count(1), EtcdRolloutStage.Percent(25), EtcdRolloutStage.Percent(100)];
+    public IReadOnlyList<EtcdRolloutStage> Stages { get; init; } =
+        [EtcdRolloutStage.Count(1), EtcdRolloutStage.Percent(25), EtcdRolloutStage.Percent(100)];
 
     /// <summary>
     /// Makes this a rollout by restart, which has no <see cref="Stages"/>: instances that start take the candidate, and running ones keep
@@ -17,7 +18,9 @@ public sealed record EtcdRolloutOptions
     /// <remarks>The history gets the message of an <see cref="EtcdConfigurationException"/>, and the type of any other exception.</remarks>
     public Func<CancellationToken, Task>? Restart { get; init; }
 
-    /// <summary>How long a rollout by restart waits for the next instance to be replaced, or for <see cref="Restart"/> to return; five minutes by default.</summary>
+    /// <summary>
+    /// How long a rollout by restart waits for the next instance to be replaced, or for <see cref="Restart"/> to return; five minutes by default.
+    /// </summary>
     public TimeSpan RestartTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>How long each stage is observed, or the new instances once they have replaced all old ones; one minute by default.</summary>
@@ -26,15 +29,25 @@ public sealed record EtcdRolloutOptions
     /// <summary>How long the instances may take to validate the candidate; 30 seconds by default.</summary>
     public TimeSpan CheckTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>How many calls the canaries of each service must have in each stage, also those of a worker. A stage with fewer is inconclusive.</summary>
-    public int CallsMin { get; init => field = value >= 0 ? value : throw new ArgumentOutOfRangeException(nameof(CallsMin), value, "It must not be negative."); }
+    /// <summary>
+    /// How many calls the canaries of each service must have in each stage, also those of a worker. A stage with fewer is inconclusive.
+    /// </summary>
+    public int CallsMin
+    {
+        get;
+        init => field = value >= 0 ? value : throw new ArgumentOutOfRangeException(nameof(CallsMin), value, "It must not be negative.");
+    }
 
     /// <summary>
     /// The effects that the change is meant to cause, which therefore do not fail the rollout: <c>errors</c>, <c>4xx</c>,
     /// <c>3xx</c>, <c>latency</c>, <c>traffic</c>, <c>outgoing</c>, <c>work</c>, or the name of one of the application's
     /// <see cref="EtcdRolloutSignals"/>.
     /// </summary>
-    public IReadOnlyList<string> ExpectedEffects { get; init => field = [.. value ?? throw new ArgumentNullException(nameof(ExpectedEffects))]; } = [];
+    public IReadOnlyList<string> ExpectedEffects
+    {
+        get;
+        init => field = [.. value ?? throw new ArgumentNullException(nameof(ExpectedEffects))];
+    } = [];
 
     /// <summary>
     /// Whether to commit although no canary has tried a key, or a service that serves calls got none. By default, that aborts the rollout.

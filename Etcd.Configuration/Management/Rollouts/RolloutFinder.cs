@@ -21,7 +21,8 @@ internal sealed class RolloutFinder(IEtcdKv kv, FolderSnapshot now, ParentFolder
     {
         string folder = HistoryKeys.Of(now.Prefix);
         IEnumerable<string> keys = history?.Items.Keys
-            ?? (await ReadAsync(EtcdRange.Prefix(folder), cancellation, keysOnly: true).ConfigureAwait(false)).Select(static item => item.Key.ToString());
+            ?? (await ReadAsync(EtcdRange.Prefix(folder), cancellation, keysOnly: true).ConfigureAwait(false))
+                .Select(static item => item.Key.ToString());
         IEnumerable<string> inner = keys.Where(static key => key.EndsWith("/" + RolloutKeys.Folder, StringComparison.Ordinal))
             .Select(key => now.Prefix + key[folder.Length..^RolloutKeys.Folder.Length]);
         foreach (string parent in parents.Readable)
@@ -49,7 +50,8 @@ internal sealed class RolloutFinder(IEtcdKv kv, FolderSnapshot now, ParentFolder
 
         List<EtcdKeyValue> stored = await ReadAsync(EtcdRange.Single(RolloutKeys.Record(prefix, progress.Id)), cancellation).ConfigureAwait(false);
         EtcdSettingsHistoryEntry? record = StoredJson.TryRead(stored.FirstOrDefault(), SettingsJson.Stored.EtcdSettingsHistoryEntry);
-        EtcdSettingChange[] changes = Own(record?.Changes ?? progress.Keys.Select(key => new EtcdSettingChange(key, now.TextOf(key), SettingText.Unknown)));
+        EtcdSettingChange[] changes =
+            Own(record?.Changes ?? progress.Keys.Select(key => new EtcdSettingChange(key, now.TextOf(key), SettingText.Unknown)));
         _found[progress.Id] = changes.Length == 0 ? null : new(prefix, progress, changes) { Status = item, Record = record };
     }
 
@@ -58,9 +60,11 @@ internal sealed class RolloutFinder(IEtcdKv kv, FolderSnapshot now, ParentFolder
         int denials = _denials;
         List<EtcdKeyValue> items = await ReadAsync(RolloutKeys.CandidatesOf(now.Prefix), cancellation).ConfigureAwait(false);
         bool seesCandidates = _denials == denials;
-        foreach (IGrouping<string, Candidate> scopes in items.Select(static i => Candidate.Parse(i, RolloutKeys.Candidate)).OfType<Candidate>().GroupBy(static c => c.Id))
+        IEnumerable<Candidate> candidates = items.Select(static i => Candidate.Parse(i, RolloutKeys.Candidate)).OfType<Candidate>();
+        foreach (IGrouping<string, Candidate> scopes in candidates.GroupBy(static c => c.Id))
         {
-            EtcdSettingChange[] changes = Own(scopes.SelectMany(static c => c.Changes).Select(c => new EtcdSettingChange(c.Key, now.TextOf(c.Key), c.Value)));
+            EtcdSettingChange[] changes =
+                Own(scopes.SelectMany(static c => c.Changes).Select(c => new EtcdSettingChange(c.Key, now.TextOf(c.Key), c.Value)));
             AddTrace(scopes.Key, scopes.First().Canaries.Count > 0, changes);
         }
 

@@ -31,13 +31,18 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
     private bool MayOpen => Sealing.Length > 0 || plan.Changes.Any(change =>
         change.OldValue is not null && (change.NewValue is null || IsDocument(change)) && !IsFlag(change));
 
-    public static EtcdConfigurationException Refusal(string reason) => new($"Nothing was written. {reason}") { Failure = EtcdSettingsFailure.Rejected };
+    public static EtcdConfigurationException Refusal(string reason) =>
+        new($"Nothing was written. {reason}") { Failure = EtcdSettingsFailure.Rejected };
 
     /// <summary>Refuses a plan with sealed values that an instance has not opened, because only the private key can reveal a corrupt one.</summary>
     public void RequireConfirmed(string gap, EtcdSettingsFailure failure)
     {
         if (_toOpen is not null && !plan.Waivers.HasFlag(EtcdSettingsWaivers.Check))
-            throw new EtcdConfigurationException($"Nothing was written. Not all instances have confirmed that the sealed value in '{_toOpen}' opens. {gap}") { Failure = failure };
+        {
+            throw new EtcdConfigurationException(
+                $"Nothing was written. Not all instances have confirmed that the sealed value in '{_toOpen}' opens. {gap}")
+            { Failure = failure };
+        }
     }
 
     /// <exception cref="EtcdConfigurationException">An instance could not open a value, or plaintext takes the place of a sealed one.</exception>
@@ -45,7 +50,8 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
     {
         IEnumerable<EtcdInstanceReport> concerned = MayOpen ? reports : reports.Where(static report => report.Sealing is { Used: [_, ..] });
         // Thousands of instances share a few configurations.
-        foreach (EtcdInstanceReport report in concerned.DistinctBy(ConfigurationOf).Where(report => plan.Changes.Any(change => report.Reads(change.Key))))
+        IEnumerable<EtcdInstanceReport> distinct = concerned.DistinctBy(ConfigurationOf);
+        foreach (EtcdInstanceReport report in distinct.Where(report => plan.Changes.Any(change => report.Reads(change.Key))))
         {
             // Skip instances that select all keys, because reviewing them would read the whole store for each deletion.
             if (Sealing.Length == 0 && report.Layers.Contains(""))
@@ -54,7 +60,8 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
             foreach (EtcdEffectiveSetting setting in await NewSettingsOfAsync(report, cancellation).ConfigureAwait(false))
             {
                 string key = setting.Item.Key.ToString();
-                if (isExact && !plan.Waivers.HasFlag(EtcdSettingsWaivers.Check) && setting is { Value: null, Problem: { } problem } && Sealing.Any(change => change.Key == key))
+                bool mayRefuse = isExact && !plan.Waivers.HasFlag(EtcdSettingsWaivers.Check);
+                if (mayRefuse && setting is { Value: null, Problem: { } problem } && Sealing.Any(change => change.Key == key))
                     throw Refusal($"{report.Service} {report.Instance} would reject the change. {problem}");
                 if (setting.SealedNames is not { } names)
                     continue;
@@ -69,7 +76,8 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
         }
 
         // Whatever a reader's layer is, the name is the end of the key. Only a custom parser can change that.
-        foreach (EtcdSettingChange change in Sealing.Where(change => !reports.Any(report => report.Sealing is { Mapping: null } && report.Reads(change.Key))))
+        bool MayBeRenamed(string key) => reports.Any(report => report.Sealing is { Mapping: null } && report.Reads(key));
+        foreach (EtcdSettingChange change in Sealing.Where(change => !MayBeRenamed(change.Key)))
         {
             string[] path = KeyPath.ToName(change.Key).Split(':');
             string[] names = [.. path.Select((_, skipped) => string.Join(':', path[skipped..])), plan.Basis.NameOf(change.Key)];
@@ -102,12 +110,15 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
 
         IEnumerable<string> lower = own.Split('@') is [var service, var environment] ? ["common", environment, service]
             : own == "common" ? [] : ["common"];
-        ILookup<string, string> keys = added.ToLookup(change => plan.Basis.NameOf(change.Key), static change => change.Key, StringComparer.OrdinalIgnoreCase);
+        ILookup<string, string> keys =
+            added.ToLookup(change => plan.Basis.NameOf(change.Key), static change => change.Key, StringComparer.OrdinalIgnoreCase);
         foreach (string layer in lower.Select(name => $"{string.Join('/', root)}/{name}/"))
         {
             foreach (EtcdKeyValue item in await ReadAsync(EtcdRange.Prefix(layer), cancellation).ConfigureAwait(false))
             {
-                if (EtcdSealingKey.IsSealed(SettingText.Decode(item.Value)) && keys[KeyPath.ToName(item.Key.ToString()[layer.Length..])].FirstOrDefault() is { } key)
+                if (!EtcdSealingKey.IsSealed(SettingText.Decode(item.Value)))
+                    continue;
+                if (keys[KeyPath.ToName(item.Key.ToString()[layer.Length..])].FirstOrDefault() is { } key)
                     OnPlaintext($"{key} is not sealed, and takes the place of the sealed value in {item.Key}.");
             }
         }
@@ -126,10 +137,17 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
         foreach (EtcdSettingChange change in Sealing)
         {
             if (change.OldValue is [_, ..] && SealedValue.AllIn(change.OldValue).Count() < SealedValue.AllIn(change.NewValue).Count())
-                yield return $"{change.Key} had an unsealed value, which stays in old revisions, the history and backups. If that was the secret, change it.";
+            {
+                yield return $"{change.Key} had an unsealed value, which stays in old revisions, the history and backups. "
+                    + "If that was the secret, change it.";
+            }
             if (IsShared(change.Key, [.. reports.Where(report => report.Reads(change.Key))]))
-                yield return $"{change.Key} is sealed in a shared layer. Every service that reads it needs the private key; prefer the service's own layer.";
-            foreach (IGrouping<string, EtcdInstanceReport> other in reports.Where(r => r.Claims(change.Key) && !r.Reads(change.Key)).GroupBy(static r => r.Service))
+            {
+                yield return $"{change.Key} is sealed in a shared layer. "
+                    + "Every service that reads it needs the private key; prefer the service's own layer.";
+            }
+            IEnumerable<EtcdInstanceReport> outsiders = reports.Where(r => r.Claims(change.Key) && !r.Reads(change.Key));
+            foreach (IGrouping<string, EtcdInstanceReport> other in outsiders.GroupBy(static r => r.Service))
             {
                 yield return $"{other.Key} reports that it also reads {change.Key}, which belongs to another service. "
                     + "If so, it needs the private key too.";
@@ -140,7 +158,8 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
         {
             if (source.CoverageWarning is { } gap)
                 yield return gap;
-            yield return (Sealing.FirstOrDefault(change => !reports.Any(report => report.Reads(change.Key))) is { } unread ? $"No instance{source.OfServices} reports {unread.Key}. " : "")
+            EtcdSettingChange? unread = Sealing.FirstOrDefault(change => !reports.Any(report => report.Reads(change.Key)));
+            yield return (unread is null ? "" : $"No instance{source.OfServices} reports {unread.Key}. ")
                 + "Instances that do not report are not checked. Any that reads a sealed value without its private key, such as another service "
                 + "without UseLayers, rejects all further changes and may fail to start.";
         }
@@ -163,12 +182,14 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
                let format = Enum.TryParse(m.Format, out EtcdValueFormat known) ? known : EtcdValueFormat.ByExtension
                let layer = WorkNames.Quote(m.Layer)
                select new SettingNameMapper(
-                   layer is "" or [.., '/'] ? EtcdKeySelection.Prefix(layer, format, m.Section) : EtcdKeySelection.Key(layer, format, m.Section), "/"),
+                   layer is "" or [.., '/'] ? EtcdKeySelection.Prefix(layer, format, m.Section) : EtcdKeySelection.Key(layer, format, m.Section),
+                   "/"),
         ];
     }
 
     private static string ConfigurationOf(EtcdInstanceReport report) =>
-        string.Join('\n', report.Layers.Prepend(report.Service).Concat(report.Sealing?.Keys ?? [""]).Concat(report.Sealing?.Mapping?.Select(static m => $"{m}") ?? [""]));
+        string.Join('\n', report.Layers.Prepend(report.Service).Concat(report.Sealing?.Keys ?? [""])
+            .Concat(report.Sealing?.Mapping?.Select(static m => $"{m}") ?? [""]));
 
     // The layer after "common" is that of the environment, whatever its name.
     private static bool IsShared(string key, EtcdInstanceReport[] readers) => LayerOwners.Shared.Contains(key.Split('/')[1])
@@ -177,11 +198,16 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
             && report.Layers.Take(2).Any(layer => key.StartsWith(layer, StringComparison.Ordinal)));
 
     private static bool IsDocument(EtcdSettingChange change) =>
-        KeyExtension.FormatOf(change.Key) != EtcdValueFormat.Raw || change.NewValue?.Trim() is ['{' or '[' or '"', ..] || change.NewValue?.Contains(": ", StringComparison.Ordinal) == true;
+        KeyExtension.FormatOf(change.Key) != EtcdValueFormat.Raw || change.NewValue?.Trim() is ['{' or '[' or '"', ..]
+            || change.NewValue?.Contains(": ", StringComparison.Ordinal) == true;
 
-    private static IEnumerable<string> NewValuesOf(EtcdSettingChange change, bool mayBeDocument = false) => !SealedValue.OccursIn(change.NewValue) ? []
-        : (mayBeDocument || IsDocument(change)) && SealedValue.AllIn(change.NewValue).Any() ? SealedValue.AllIn(change.NewValue).Except(SealedValue.AllIn(change.OldValue))
-        : [change.NewValue];
+    private static IEnumerable<string> NewValuesOf(EtcdSettingChange change, bool mayBeDocument = false)
+    {
+        if (!SealedValue.OccursIn(change.NewValue))
+            return [];
+        bool hasValuesInside = (mayBeDocument || IsDocument(change)) && SealedValue.AllIn(change.NewValue).Any();
+        return hasValuesInside ? SealedValue.AllIn(change.NewValue).Except(SealedValue.AllIn(change.OldValue)) : [change.NewValue];
+    }
 
     private void Require(EtcdInstanceReport? reader, string key, IEnumerable<string> values, string[]? names)
     {
@@ -199,10 +225,10 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
         }
         catch (FormatException e)
         {
-            string advice = reader?.Layers.FirstOrDefault(layer => layer != plan.Prefix && plan.Prefix.StartsWith(layer, StringComparison.Ordinal)) is { } whole
-                ? $" It reads all of '{whole}'. Services that share a prefix need UseLayers."
-                : "";
-            throw Refusal($"The sealed value in '{key}' {SealedValue.CannotOpen}{(reader is null ? "" : $" by {reader.Service} {reader.Instance}")}: {e.Message}.{advice}");
+            string? whole = reader?.Layers.FirstOrDefault(layer => layer != plan.Prefix && plan.Prefix.StartsWith(layer, StringComparison.Ordinal));
+            string advice = whole is null ? "" : $" It reads all of '{whole}'. Services that share a prefix need UseLayers.";
+            string byReader = reader is null ? "" : $" by {reader.Service} {reader.Instance}";
+            throw Refusal($"The sealed value in '{key}' {SealedValue.CannotOpen}{byReader}: {e.Message}.{advice}");
         }
     }
 

@@ -108,7 +108,8 @@ public static class EtcdSecrets
         {
             IReadOnlyDictionary<string, string?> settings = EtcdSettingsFile.Parse(Encoding.UTF8.GetBytes(text), format ?? EtcdSettingsFormat.Json);
             return settings.Any(setting => setting.Value is { } value
-                && MaskText($"{section}:{setting.Key}", value, SecretLabels.Judge(setting.Key, label => [settings.GetValueOrDefault(label)])) != value);
+                && MaskText($"{section}:{setting.Key}", value,
+                    SecretLabels.Judge(setting.Key, label => [settings.GetValueOrDefault(label)])) != value);
         }
         catch (EtcdConfigurationException)
         {

@@ -70,7 +70,8 @@ internal static partial class SecretNames
     private static partial Regex Amount { get; }
 
     // A GUID, or a long run of letters and digits. Such a value is not considered harmless just because of its name.
-    [GeneratedRegex(@"[0-9a-f]{8}(-[0-9a-f]{4}){3}-|(?<![a-z0-9])(?=[a-z]*[0-9])(?=[0-9]*[a-z])[a-z0-9]{16}", Words | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    [GeneratedRegex(@"[0-9a-f]{8}(-[0-9a-f]{4}){3}-|(?<![a-z0-9])(?=[a-z]*[0-9])(?=[0-9]*[a-z])[a-z0-9]{16}",
+        Words | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Opaque { get; }
 
     [GeneratedRegex(Strong, Words)]

@@ -42,7 +42,8 @@ internal static class ListSections
         IEnumerable<string> dictionaries =
             from name in stored
             from parent in SettingName.ParentsOf(name)
-            where !(int.TryParse(ItemOf(parent, name).AsSpan(parent.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int index) && index < IndexOfGappedListMax)
+            where !(int.TryParse(ItemOf(parent, name).AsSpan(parent.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int index)
+                && index < IndexOfGappedListMax)
             select parent;
         return FlatListsIn(file).Intersect(incomplete.Concat(dictionaries.Except(In(stored), Names)), Names);
     }

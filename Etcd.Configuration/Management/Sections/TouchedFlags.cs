@@ -26,7 +26,8 @@ internal sealed class TouchedFlags
     /// <summary>Whether a setting is part of one of the flags, or defines a flag of the same name elsewhere.</summary>
     public bool Contains(string name, string? value) => _sections.Contains(name) || (IdOf(name, value) is { } id && _ids.Contains(id));
 
-    private string? IdOf(string name, string? value) => value is not null && FlagPart.Of(_prefix, name) is { IsKnown: true } part ? part.IdOf(value) : null;
+    private string? IdOf(string name, string? value) =>
+        value is not null && FlagPart.Of(_prefix, name) is { IsKnown: true } part ? part.IdOf(value) : null;
 
     // An application can mount any folder as FeatureManagement. Then only its filters identify a flag.
     private string? SectionOf(string name) => FlagPart.Of(_prefix, name) is { IsKnown: true } part ? part.Flag

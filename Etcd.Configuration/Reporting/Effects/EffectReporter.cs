@@ -58,18 +58,22 @@ internal sealed class EffectReporter(ReadTracker reads, Func<NeighborProviders> 
             return report with
             {
                 ReadAtStartup = running is null ? null
-                    : keys.FirstOrDefault(key => running.Of(key).All.Any(static fact => fact is { Kind: EtcdSettingFactKind.OldValue, Detail: null })),
-                IsUnaffected = changed.TrueForAll(name => neighbors.ValueOf(name, next) is { } value && value == neighbors.ValueOf(name, state.Settings)),
-                Untried = ListUntried(keys, key => visible.Contains(key) ? running?.TrialOf(key) ?? EtcdSettingEffect.InEffect : EtcdSettingEffect.Overridden),
+                    : keys.FirstOrDefault(
+                        key => running.Of(key).All.Any(static fact => fact is { Kind: EtcdSettingFactKind.OldValue, Detail: null })),
+                IsUnaffected =
+                    changed.TrueForAll(name => neighbors.ValueOf(name, next) is { } value && value == neighbors.ValueOf(name, state.Settings)),
+                Untried = ListUntried(
+                    keys, key => visible.Contains(key) ? running?.TrialOf(key) ?? EtcdSettingEffect.InEffect : EtcdSettingEffect.Overridden),
             };
         });
 
     /// <summary>Adds what the keys of a candidate do in a process that started with it.</summary>
-    public RolloutReport DescribeStart(RolloutReport report, IEnumerable<string> keys) => Describe(report with { Untried = null }, (state, neighbors) =>
-    {
-        var settings = new KeySettings(state.Settings, reads, neighbors);
-        return report with { Untried = ListUntried(keys, key => settings.TrialOf(key)) };
-    });
+    public RolloutReport DescribeStart(RolloutReport report, IEnumerable<string> keys) =>
+        Describe(report with { Untried = null }, (state, neighbors) =>
+        {
+            var settings = new KeySettings(state.Settings, reads, neighbors);
+            return report with { Untried = ListUntried(keys, key => settings.TrialOf(key)) };
+        });
 
     private static Dictionary<string, EtcdSettingEffect> ListUntried(IEnumerable<string> keys, Func<string, EtcdSettingEffect> trialOf)
     {
@@ -99,7 +103,10 @@ internal sealed class EffectReporter(ReadTracker reads, Func<NeighborProviders> 
             else if (facts.Has(EtcdSettingFactKind.StartedWith) && keys.ChangedAt(key) == 0 && _overridden.Contains(key))
                 facts = KeyFacts.Unknown("it was overridden earlier");
             if (facts != KeyFacts.InEffect)
-                found.Add(new(key, facts, tried.Contains(key) ? long.MaxValue : keys.ChangedAt(key), state.Settings.View!.Find(key)?.ModRevision ?? 0));
+            {
+                found.Add(
+                    new(key, facts, tried.Contains(key) ? long.MaxValue : keys.ChangedAt(key), state.Settings.View!.Find(key)?.ModRevision ?? 0));
+            }
         }
 
         _overridden.IntersectWith(keys.Keys);

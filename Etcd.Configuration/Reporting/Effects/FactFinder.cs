@@ -31,10 +31,13 @@ internal sealed class FactFinder(SettingsSnapshot settings, ReadTracker reads, N
 
         // A list's own key matters to whoever lists the items.
         bool isList = WholeList.IsMarker(ValueIn(settings.Values, name) ?? ValueIn(reads.Changes.Start, name));
-        SettingUse[] uses = [.. reads[name].Select(use => isList ? use with { ReadAt = use.ListedAt, HasDiffered = true } : use).Where(static use => use.ReadAt > 0)];
+        SettingUse[] uses =
+            [.. reads[name].Select(use => isList ? use with { ReadAt = use.ListedAt, HasDiffered = true } : use).Where(static use => use.ReadAt > 0)];
         bool isRead = Array.Exists(uses, static use => use.Reader.Kind != ReaderKind.Validation);
         SettingChange? change = isList ? ChangeOfList(name) : reads.Changes[name];
-        List<EtcdSettingFact> facts = change is null || (!isList && IsUndoneUnseen(name, change)) ? [new(StartedWith)] : [.. SinceChange(name, uses, change, isList)];
+        List<EtcdSettingFact> facts = change is null || (!isList && IsUndoneUnseen(name, change))
+            ? [new(StartedWith)]
+            : [.. SinceChange(name, uses, change, isList)];
         if (!isRead && facts is [] or [{ Kind: StartedWith }])
             facts.Add(reads.MayHaveMissed(name) ? new(Unknown, "the application reads too many names") : new(NotRead));
         return facts.Count > 0 ? facts : [new(NotReadAgain)];
@@ -48,7 +51,8 @@ internal sealed class FactFinder(SettingsSnapshot settings, ReadTracker reads, N
         if (reads.Changes[list] is not { } own)
             return null;
         (string? before, string? now) = (ValueIn(reads.Changes.Start, list), ValueIn(settings.Values, list));
-        bool hidesMoreOrLess = WholeList.IsMarker(before) != WholeList.IsMarker(now) && neighbors.InheritedBelow(list).Any(name => !settings.Values.ContainsKey(name));
+        bool hidesMoreOrLess =
+            WholeList.IsMarker(before) != WholeList.IsMarker(now) && neighbors.InheritedBelow(list).Any(name => !settings.Values.ContainsKey(name));
         if (hidesMoreOrLess || WholeList.AsRead(before) != WholeList.AsRead(now))
             return own;
         SettingChange[] items = [.. ChangesBySection[list]];
@@ -75,9 +79,10 @@ internal sealed class FactFinder(SettingsSnapshot settings, ReadTracker reads, N
             {
                 long builtAt = reads.BuiltAt(holder);
                 SettingUse? use = Array.Find(uses, use => use.Reader == holder && use.ReadAt >= builtAt);
+                bool LacksValue() => use is null ? isAdded || (value is not null && builtAt >= change.First) : !Has(use);
                 if (builtAt >= change.Last && (use is not null || value is null))
                     yield return new(Rebuilt, holder.OptionsText);
-                else if (builtAt > 0 && builtAt < change.Last && (use is null ? isAdded || (value is not null && builtAt >= change.First) : !Has(use)))
+                else if (builtAt > 0 && builtAt < change.Last && LacksValue())
                     yield return new(holder.Kind is ReaderKind.Options or ReaderKind.Monitor ? OldValue : NotReadAgain, holder.OptionsText);
             }
         }
@@ -108,6 +113,7 @@ internal sealed class FactFinder(SettingsSnapshot settings, ReadTracker reads, N
 
         return false;
 
-        bool ListedAtStartup(string section) => reads[section].Any(use => use.Reader == SettingReader.Startup && use.ListedAt > 0 && use.ListedAt < change.First);
+        bool ListedAtStartup(string section) =>
+            reads[section].Any(use => use.Reader == SettingReader.Startup && use.ListedAt > 0 && use.ListedAt < change.First);
     }
 }

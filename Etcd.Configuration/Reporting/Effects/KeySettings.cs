@@ -47,14 +47,20 @@ internal sealed class KeySettings
         EtcdSettingFact[] facts =
         [
             .. Relevant(key).SelectMany(setting => setting.Facts.Select(fact =>
-                    SettingsOf(key).Count > 1 && fact.Kind is not (StartedWith or Rebuilt or ReadAgain) ? fact with { Setting = setting.Name } : fact))
-                .DistinctBy(static fact => (fact.Kind, fact.Detail)).OrderBy(static fact => fact.Kind).ThenBy(static fact => fact.Detail, StringComparer.Ordinal),
+                    SettingsOf(key).Count > 1 && fact.Kind is not (StartedWith or Rebuilt or ReadAgain)
+                        ? fact with { Setting = setting.Name }
+                        : fact))
+                .DistinctBy(static fact => (fact.Kind, fact.Detail)).OrderBy(static fact => fact.Kind)
+                .ThenBy(static fact => fact.Detail, StringComparer.Ordinal),
         ];
 
         // A document is in effect only as a whole.
-        if (facts.Any(static fact => fact.Kind is not (StartedWith or NotRead or Overridden)) || (ChangedAt(key) > 0 && Relevant(key).Any(static s => s.Facts[0].Kind != StartedWith)))
+        bool hasNews = facts.Any(static fact => fact.Kind is not (StartedWith or NotRead or Overridden));
+        if (hasNews || (ChangedAt(key) > 0 && Relevant(key).Any(static s => s.Facts[0].Kind != StartedWith)))
             facts = [.. facts.Where(static fact => fact.Kind != StartedWith)];
-        return facts.Length == 0 ? KeyFacts.InEffect : new([.. facts.GroupBy(static fact => fact.Kind).SelectMany(static same => same.Take(FactsMax))]);
+        return facts.Length == 0
+            ? KeyFacts.InEffect
+            : new([.. facts.GroupBy(static fact => fact.Kind).SelectMany(static same => same.Take(FactsMax))]);
     }
 
     public KeyFacts WithSuggestions(EtcdKey key, KeyFacts facts) => new(
@@ -80,14 +86,20 @@ internal sealed class KeySettings
     }
 
     // The feature manager does not read the filters of a flag that is off, so trying its switch tries them too.
-    private string? OffSwitchOf(string setting) => FlagOverrides.SwitchesOf(_settings.Winners.FirstOrDefault(pair => pair.Value.Name == setting).Key ?? setting, !_settings.Values.ContainsKey(setting))
-        .FirstOrDefault(name => bool.TryParse(_neighbors.ValueOf(name, _settings), out bool isOn) && !isOn && _reads[name].Length > 0);
+    private string? OffSwitchOf(string setting)
+    {
+        string winner = _settings.Winners.FirstOrDefault(pair => pair.Value.Name == setting).Key ?? setting;
+        return FlagOverrides.SwitchesOf(winner, !_settings.Values.ContainsKey(setting))
+            .FirstOrDefault(name => bool.TryParse(_neighbors.ValueOf(name, _settings), out bool isOn) && !isOn && _reads[name].Length > 0);
+    }
 
     private Dictionary<string, List<string>> SettingsOf(EtcdKey key) => _byKey.GetValueOrDefault(key) ?? [];
 
     private long ChangedAt(List<string> names) => names.Select(name => _reads.Changes[name]?.Last ?? 0).DefaultIfEmpty().Max();
 
-    /// <summary>The settings that have changed, or else all. Correcting a misspelt name deletes a setting that nothing has read, which is omitted.</summary>
+    /// <summary>
+    /// The settings that have changed, or else all. Correcting a misspelt name deletes a setting that nothing has read, which is omitted.
+    /// </summary>
     private IEnumerable<SettingFacts> Relevant(EtcdKey key)
     {
         bool hasChanged = ChangedAt(key) > 0;
@@ -112,7 +124,8 @@ internal sealed class KeySettings
         // The feature manager reads only one of a flag's names, and the others include derived ones, such as its id.
         List<string> changed = ChangedAt(names) == 0 ? names : names.FindAll(name => _reads.Changes[name]?.Last == ChangedAt(names));
         List<EtcdSettingFact>[] all = [.. changed.Select(_finder.Of)];
-        return Array.Find(all, static facts => facts[^1].Kind != NotRead) is null ? all[0] : [.. all.Where(static facts => facts[^1].Kind != NotRead).SelectMany(static facts => facts)];
+        List<EtcdSettingFact>[] read = Array.FindAll(all, static facts => facts[^1].Kind != NotRead);
+        return read is [] ? all[0] : [.. read.SelectMany(static facts => facts)];
     }
 
     private List<string> NamesOf(EtcdKey key, string setting)

@@ -57,7 +57,8 @@ internal sealed class HostEndpoints(IServiceProvider services)
     // gRPC adds endpoints for unknown services and methods, and MVC adds some that only generate links.
     private static bool IsProbeOrPlaceholder(object endpoint) =>
         Find(endpoint, NeverMatches) is true
-        || (Handler?.GetValue(endpoint) as Delegate)?.Target?.GetType().FullName == "Microsoft.AspNetCore.Diagnostics.HealthChecks.HealthCheckMiddleware"
+        || (Handler?.GetValue(endpoint) as Delegate)?.Target?.GetType().FullName
+            == "Microsoft.AspNetCore.Diagnostics.HealthChecks.HealthCheckMiddleware"
         || (Find(endpoint, Template) is string route
             && (HealthProbeDetector.IsProbeRoute(route) || route.Contains("{unimplementedMethod", StringComparison.Ordinal)));
 
@@ -75,7 +76,9 @@ internal sealed class HostEndpoints(IServiceProvider services)
 
     // Later metadata overrides earlier metadata.
     private static object? Find(object endpoint, PropertyInfo? property) =>
-        property is not null && MetadataOf(endpoint).LastOrDefault(property.DeclaringType!.IsInstanceOfType) is { } item ? property.GetValue(item) : null;
+        property is not null && MetadataOf(endpoint).LastOrDefault(property.DeclaringType!.IsInstanceOfType) is { } item
+            ? property.GetValue(item)
+            : null;
 
     /// <param name="Source">ASP.NET Core's list of endpoints.</param>
     /// <param name="ServesCalls">See <see cref="Formats.RolloutReport.ServesCalls"/>.</param>

@@ -89,7 +89,8 @@ internal sealed class HostHealth : IDisposable
     /// <summary>Runs the health checks, and returns those that are not healthy. One that hangs or throws is unhealthy, and hides no other.</summary>
     public async Task<Dictionary<string, HealthStatus>> CheckAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        IEnumerable<string> names = _services.GetService<IOptions<HealthCheckServiceOptions>>()?.Value.Registrations.Select(static r => r.Name).Distinct() ?? [];
+        IEnumerable<string> names =
+            _services.GetService<IOptions<HealthCheckServiceOptions>>()?.Value.Registrations.Select(static r => r.Name).Distinct() ?? [];
         (string Name, HealthStatus Status)[] results = await Task.WhenAll(names.Select(async name =>
         {
             Task<HealthStatus> check = Start(name, timeout);
@@ -131,7 +132,11 @@ internal sealed class HostHealth : IDisposable
     private Task<HealthStatus> Start(string name, TimeSpan timeout)
     {
         lock (_running)
-            return _running.GetValueOrDefault(name) is { IsCompleted: false } check ? check : _running[name] = Task.Run(() => RunAsync(name, timeout));
+        {
+            return _running.GetValueOrDefault(name) is { IsCompleted: false } check
+                ? check
+                : _running[name] = Task.Run(() => RunAsync(name, timeout));
+        }
     }
 
     private async Task<HealthStatus> RunAsync(string name, TimeSpan timeout)

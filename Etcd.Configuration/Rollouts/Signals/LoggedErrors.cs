@@ -146,8 +146,9 @@ internal sealed class LoggedErrors(TimeProvider time) : ILoggerProvider
     // Our own errors and those of health checks are judged by other signals.
     private sealed class Logger(LoggedErrors errors, string category) : ILogger
     {
-        private readonly bool _counts = !(category is "Etcd.Configuration" or "Etcd.Client" || category.StartsWith("Etcd.Client.", StringComparison.Ordinal)
-            || category.StartsWith("Microsoft.Extensions.Diagnostics.HealthChecks", StringComparison.Ordinal));
+        private readonly bool _counts =
+            !(category is "Etcd.Configuration" or "Etcd.Client" || category.StartsWith("Etcd.Client.", StringComparison.Ordinal)
+                || category.StartsWith("Microsoft.Extensions.Diagnostics.HealthChecks", StringComparison.Ordinal));
 
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;

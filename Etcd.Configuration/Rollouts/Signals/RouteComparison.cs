@@ -91,7 +91,9 @@ internal sealed class RouteComparison(Dictionary<RouteKey, RouteWindow> start, I
         return symptoms;
     }
 
-    /// <summary>Finds the routes that may be worse on all canaries together, up to the last sample. Those with the most bad calls come first.</summary>
+    /// <summary>
+    /// Finds the routes that may be worse on all canaries together, up to the last sample. Those with the most bad calls come first.
+    /// </summary>
     public IEnumerable<SuspectRoute> FindSuspects() =>
         from route in _routes
         from tally in route.Value.Tallies
@@ -104,7 +106,8 @@ internal sealed class RouteComparison(Dictionary<RouteKey, RouteWindow> start, I
     public QuietRoutes? FindQuiet(IEnumerable<RouteKey> endpoints)
     {
         HashSet<RouteKey> called = [.. _routes.Keys, .. _routes.Keys.Select(static key => key with { Method = RouteKey.AnyMethod })];
-        RouteKey[] quiet = [.. _routes.Keys.Where(key => _routes[key] is { Calls: < CallsMin } or { HasUnjudgedCalls: true }), .. endpoints.Except(called)];
+        RouteKey[] quiet =
+            [.. _routes.Keys.Where(key => _routes[key] is { Calls: < CallsMin } or { HasUnjudgedCalls: true }), .. endpoints.Except(called)];
         IEnumerable<RouteKey> named = quiet.OrderByDescending(key => start.GetValueOrDefault(key).Total).Take(NamesMax);
         return quiet.Length == 0 ? null : new(quiet.Length, [.. named.Select(static key => key.ToString())]);
     }

@@ -72,7 +72,8 @@ internal static class PublishChecks
                 + "and this AppHost's services get credentials; other clients then need a user too.";
         }
 
-        bool lacksCa = RequiredSecret.Find(builder, $"{cluster.Name}-issuing-ca") is null || RequiredSecret.Find(builder, $"{cluster.Name}-ca-data") is null;
+        bool lacksCa =
+            RequiredSecret.Find(builder, $"{cluster.Name}-issuing-ca") is null || RequiredSecret.Find(builder, $"{cluster.Name}-ca-data") is null;
         if (HasDefaultTls(cluster) && lacksCa)
         {
             string parameter = $"Parameters__{cluster.Name.Replace('-', '_')}";

@@ -29,7 +29,8 @@ internal sealed record PublishedBrowser(ContainerResource Container, string Publ
             .WithHttpEndpoint(targetPort: Port, name: EtcdBrowserResource.EndpointName)
             .WithArgs("--cluster-name", cluster.Resource.Name)
             .WithEnvironment("ETCD_BROWSER_PUBLIC_URL", publicUrl)
-            .WithEnvironment(context => context.EnvironmentVariables["ConnectionStrings__etcd"] = cluster.Resource.PublishedConnectionString("", password: null));
+            .WithEnvironment(
+                context => context.EnvironmentVariables["ConnectionStrings__etcd"] = cluster.Resource.PublishedConnectionString("", password: null));
         if (image is null)
             browser.WithDockerfileFactory(PackagedDirectory(cluster.ApplicationBuilder), static _ => Dockerfile);
 
@@ -52,9 +53,10 @@ internal sealed record PublishedBrowser(ContainerResource Container, string Publ
     }
 
     // A build's output only points to the scripts and styles, so a container of it would serve dead pages.
-    public string? FindProblem(IDistributedApplicationBuilder builder) => Image is null && !Directory.Exists(Path.Combine(PackagedDirectory(builder), "wwwroot"))
-        ? "From a git checkout, PublishWithBrowser needs an image. Build it from deploy/browser.Dockerfile."
-        : null;
+    public string? FindProblem(IDistributedApplicationBuilder builder) =>
+        Image is null && !Directory.Exists(Path.Combine(PackagedDirectory(builder), "wwwroot"))
+            ? "From a git checkout, PublishWithBrowser needs an image. Build it from deploy/browser.Dockerfile."
+            : null;
 
     private static string PackagedDirectory(IDistributedApplicationBuilder builder) =>
         Path.GetDirectoryName(PackagedProgram.PathOf(PackagedProgram.Browser, builder.AppHostAssembly))!;

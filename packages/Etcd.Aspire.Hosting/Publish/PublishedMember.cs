@@ -44,7 +44,8 @@ internal static class PublishedMember
         arguments.AddFlag("--listen-client-urls", servesBoth ? $"http{port},https{port}" : member.Client.Scheme + port);
         // Plaintext clients that follow the advertised URLs do not have the CA.
         arguments.AddFlag(
-            "--advertise-client-urls", servesBoth ? ReferenceExpression.Create($"http://{member.Client.Property(EndpointProperty.HostAndPort)}") : member.Client);
+            "--advertise-client-urls",
+            servesBoth ? ReferenceExpression.Create($"http://{member.Client.Property(EndpointProperty.HostAndPort)}") : member.Client);
         arguments.AddFlag("--listen-peer-urls", $"{member.Peer.Scheme}://0.0.0.0:{PeerPort}");
         arguments.AddFlag("--initial-advertise-peer-urls", member.Peer);
         arguments.AddFlag("--initial-cluster", cluster.InitialCluster);

@@ -45,8 +45,12 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
 
         if (cluster.PublishedSignOn is { } people)
         {
-            if (declared.ContainsKey("ETCD_AUTH_ISSUERS") || declared.ContainsKey("ETCD_MANAGED_TOKEN_USERS") || declared.ContainsKey("ETCD_MANAGED_USERS"))
-                throw new DistributedApplicationException($"{member.Resource.Name}: EtcdSingleSignOn would replace the issuers or users in its variables.");
+            string[] replaced = ["ETCD_AUTH_ISSUERS", "ETCD_MANAGED_TOKEN_USERS", "ETCD_MANAGED_USERS"];
+            if (replaced.Any(declared.ContainsKey))
+            {
+                throw new DistributedApplicationException(
+                    $"{member.Resource.Name}: EtcdSingleSignOn would replace the issuers or users in its variables.");
+            }
 
             member.WithEnvironment("ETCD_AUTH_ISSUERS", people.Issuers).WithEnvironment("ETCD_MANAGED_TOKEN_USERS", string.Join(',', people.Users));
         }

@@ -27,8 +27,10 @@ internal static partial class StorageChecks
 
         if (Volumes(targets, PublishedServer.DataVolumePath, static (t, volume) => t.IsKubernetes && !t.IsClaimed(volume)) is { } lost)
         {
-            yield return $"No persistent volume backs {lost}. On Kubernetes' default emptyDir, every update deletes all data. Use PublishAsEtcdChart, "
-                + "or call ConfigureMembers(m => m.WithPersistentVolume(kubernetes.AddPersistentVolume($\"{m.Resource.Name.ToLowerInvariant()}-data\"))). "
+            yield return $"No persistent volume backs {lost}. "
+                + "On Kubernetes' default emptyDir, every update deletes all data. Use PublishAsEtcdChart, "
+                + "or call ConfigureMembers(m => "
+                + "m.WithPersistentVolume(kubernetes.AddPersistentVolume($\"{m.Resource.Name.ToLowerInvariant()}-data\"))). "
                 + $"If the cluster is deployed, {PublishChecks.MoveData}";
         }
 
@@ -50,8 +52,10 @@ internal static partial class StorageChecks
 
         if (DataElsewhere.IsMatch(string.Join('\n', arguments)))
         {
-            throw new DistributedApplicationException($"{member.Name}: --data-dir must be an absolute path below {PublishedServer.DataVolumePath}, the "
-                + $"volume that outlasts an update. Pass another only if builder.ExecutionContext.IsRunMode. If the cluster is deployed, {PublishChecks.MoveData}");
+            throw new DistributedApplicationException(
+                $"{member.Name}: --data-dir must be an absolute path below {PublishedServer.DataVolumePath}, the "
+                + "volume that outlasts an update. Pass another only if builder.ExecutionContext.IsRunMode. "
+                + $"If the cluster is deployed, {PublishChecks.MoveData}");
         }
     }
 

@@ -1,6 +1,8 @@
 namespace Aspire.Hosting.Run;
 
-/// <summary>Closes a local member to the pages of other sites and, if the cluster has a password, to anonymous clients from its first start.</summary>
+/// <summary>
+/// Closes a local member to the pages of other sites and, if the cluster has a password, to anonymous clients from its first start.
+/// </summary>
 internal static class LocalAccess
 {
     // etcd has no value "local". Containers reach the members by the last three names.

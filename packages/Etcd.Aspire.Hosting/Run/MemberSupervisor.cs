@@ -31,7 +31,8 @@ internal sealed partial class MemberSupervisor(
         foreach (EtcdMemberResource member in Members.Where(static m => m.IsPaused))
             await MemberProcess.ResumeAsync(member, notifications);
 
-        IEnumerable<IResource> users = model.Resources.Where(r => r.Annotations.OfType<WaitAnnotation>().Any(wait => wait.Resource is EtcdClusterResource));
+        IEnumerable<IResource> users =
+            model.Resources.Where(r => r.Annotations.OfType<WaitAnnotation>().Any(wait => wait.Resource is EtcdClusterResource));
         await Task.WhenAll(users.Select(r => StopUserAsync(r, cancellationToken)));
         await StopAsync(cancellationToken);
     }

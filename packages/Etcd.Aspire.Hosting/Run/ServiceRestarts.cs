@@ -15,7 +15,8 @@ namespace Aspire.Hosting.Run;
 /// come back. Aspire starts no crashed project again, so this does, once the rollout has ended and the stored settings apply.
 /// </summary>
 internal sealed class ServiceRestarts(
-    DistributedApplicationModel model, ResourceNotificationService states, ResourceCommandService commands, ClusterClients clients) : BackgroundService
+    DistributedApplicationModel model, ResourceNotificationService states,
+    ResourceCommandService commands, ClusterClients clients) : BackgroundService
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
@@ -35,7 +36,8 @@ internal sealed class ServiceRestarts(
     }
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken) =>
-        await Task.WhenAll(model.Resources.OfType<EtcdClusterResource>().Select(cluster => ListenAsync(cluster, stoppingToken)).Append(ListInstancesAsync(stoppingToken)))
+        await Task.WhenAll(model.Resources.OfType<EtcdClusterResource>()
+            .Select(cluster => ListenAsync(cluster, stoppingToken)).Append(ListInstancesAsync(stoppingToken)))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private static bool HasEnded(CustomResourceSnapshot instance) => KnownResourceStates.TerminalStates.Contains(instance.State?.Text);
@@ -89,12 +91,17 @@ internal sealed class ServiceRestarts(
                 await Task.Delay(PollInterval, stopping);
             await Task.Delay(ExitTime, stopping);
             foreach (string instance in restarted)
-                await InTurnAsync(async () => HasEnded(StateOf(instance)) ? await RunAsync(instance, KnownResourceCommands.StartCommand, stopping) : null, stopping);
+            {
+                await InTurnAsync(
+                    async () => HasEnded(StateOf(instance)) ? await RunAsync(instance, KnownResourceCommands.StartCommand, stopping) : null,
+                    stopping);
+            }
         }
     }
 
     /// <returns>Why it has failed; null if all instances are healthy again.</returns>
-    private async Task<string?> RestartAllAsync(EtcdClusterResource cluster, EtcdClient client, RestartRequest request, List<string> restarted, CancellationToken stopping)
+    private async Task<string?> RestartAllAsync(
+        EtcdClusterResource cluster, EtcdClient client, RestartRequest request, List<string> restarted, CancellationToken stopping)
     {
         if (Array.Find(request.Services, service => !ResourcesOf(cluster, service).Any()) is { } unknown)
             return $"No resource of the AppHost is the service {unknown}. Name it in WithEtcdService.";
@@ -130,7 +137,9 @@ internal sealed class ServiceRestarts(
         states.TryGetCurrentState(instance, out ResourceEvent? state) ? state.Snapshot : new() { ResourceType = "", Properties = [] };
 
     private async Task<string?> RunAsync(string instance, string command, CancellationToken stopping) =>
-        await commands.ExecuteCommandAsync(instance, command, stopping) is { Success: false } result ? $"The AppHost could not {command} {_instances[instance].Name}: {result.Message}" : null;
+        await commands.ExecuteCommandAsync(instance, command, stopping) is { Success: false } result
+            ? $"The AppHost could not {command} {_instances[instance].Name}: {result.Message}"
+            : null;
 
     private async Task<string?> InTurnAsync(Func<Task<string?>> work, CancellationToken stopping)
     {

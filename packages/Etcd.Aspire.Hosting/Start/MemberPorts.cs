@@ -87,7 +87,8 @@ internal static class MemberPorts
 
         return taken.Count == 0
             ? ports
-            : throw new DistributedApplicationException($"{string.Join(Environment.NewLine, taken)}{Environment.NewLine}Stop the program that uses it, or start the cluster on other ports or with other data.");
+            : throw new DistributedApplicationException($"{string.Join(Environment.NewLine, taken)}{Environment.NewLine}"
+                + "Stop the program that uses it, or start the cluster on other ports or with other data.");
 
         void Take(EtcdMemberResource member, string use, int port)
         {

@@ -8,7 +8,8 @@ namespace Aspire.Hosting.Users;
 internal sealed class ServiceUser(EtcdClusterResource cluster, string userName, ParameterResource password)
     : Resource($"{cluster.Name}-{userName}-user"), IResourceWithConnectionString
 {
-    public const string NotEnforced = "WithEtcdUser or WithEtcdService has no effect without WithPassword: every service can read and write all keys.";
+    public const string NotEnforced =
+        "WithEtcdUser or WithEtcdService has no effect without WithPassword: every service can read and write all keys.";
     public const string NoOverlap = "WithPreviousPassword has no effect: it needs a cluster that is published with PublishAsEtcdServer.";
 
     public string UserName => userName;
@@ -60,5 +61,6 @@ internal sealed class ServiceUser(EtcdClusterResource cluster, string userName, 
             Prefixes[prefix] = EtcdPermissionType.ReadWrite;
     }
 
-    public IEnumerable<KeyValuePair<string, ReferenceExpression>> GetConnectionProperties() => cluster.ConnectionPropertiesOf(userName, PasswordInUse);
+    public IEnumerable<KeyValuePair<string, ReferenceExpression>> GetConnectionProperties() =>
+        cluster.ConnectionPropertiesOf(userName, PasswordInUse);
 }

@@ -20,7 +20,8 @@ internal static class Teams
             return "is not a service's name, which has no '/', '@' or '*', and no space at either end";
 
         string[] shared =
-            ["common", Environments.Development, Environments.Staging, Environments.Production, .. declared.SelectMany(static s => s.SharedEnvironments)];
+            ["common", Environments.Development, Environments.Staging, Environments.Production,
+                .. declared.SelectMany(static s => s.SharedEnvironments)];
         if (shared.Contains(name, StringComparer.OrdinalIgnoreCase))
             return "is a layer that all services share";
 
@@ -34,5 +35,6 @@ internal static class Teams
         return nested is null ? null : $"contains the settings of the service '{nested.Keys.SettingsName}'";
     }
 
-    private static string[] LocksOfTeam(string[]? locks) => [.. (locks ?? [""]).SelectMany(static name => name == "" ? ServicePrefixes.OwnLocks : [name])];
+    private static string[] LocksOfTeam(string[]? locks) =>
+        [.. (locks ?? [""]).SelectMany(static name => name == "" ? ServicePrefixes.OwnLocks : [name])];
 }

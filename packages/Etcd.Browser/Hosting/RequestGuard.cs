@@ -21,13 +21,18 @@ internal sealed class RequestGuard(RequestDelegate next, EtcdBrowserOptions opti
     {
         HttpRequest request = http.Request;
         if (!IsKnown(request.Host.Host))
-            return Refuse(http, StatusCodes.Status421MisdirectedRequest, $"The host name '{request.Host.Host}' is not allowed. Add it with --host-name.");
+        {
+            return Refuse(
+                http, StatusCodes.Status421MisdirectedRequest, $"The host name '{request.Host.Host}' is not allowed. Add it with --host-name.");
+        }
 
         // Redirects and Secure cookies follow the public URL, so no forwarded header has to be trusted.
         if (options.PublicUrl is { } url && IsFor(url, request))
             (request.Scheme, request.Host) = (url.Scheme, new HostString(url.Authority));
 
-        if (request.Headers.Origin is [{ } origin] && (!Uri.TryCreate(origin, UriKind.Absolute, out Uri? from) || !from.Authority.Equals(request.Host.Value, StringComparison.OrdinalIgnoreCase)))
+        bool IsOwn(string origin) =>
+            Uri.TryCreate(origin, UriKind.Absolute, out Uri? from) && from.Authority.Equals(request.Host.Value, StringComparison.OrdinalIgnoreCase);
+        if (request.Headers.Origin is [{ } origin] && !IsOwn(origin))
             return Refuse(http, StatusCodes.Status403Forbidden, "Cross-site requests are not allowed.");
 
         IHeaderDictionary headers = http.Response.Headers;
@@ -52,5 +57,6 @@ internal sealed class RequestGuard(RequestDelegate next, EtcdBrowserOptions opti
     // An IP address is always allowed, because it cannot be used for DNS rebinding.
     private bool IsKnown(string host) =>
         IPAddress.TryParse(host, out _) || _names.Contains(host) || host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
-        || host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase) || host.Equals(options.PublicUrl?.Host, StringComparison.OrdinalIgnoreCase);
+        || host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase)
+        || host.Equals(options.PublicUrl?.Host, StringComparison.OrdinalIgnoreCase);
 }

@@ -63,7 +63,8 @@ internal static class KeyText
     private static bool IsAmbiguous(ReadOnlySpan<byte> key, int at) => key[at..] switch
     {
         [(byte)' ', ..] => at == 0 || at == key.Length - 1 || " /"u8.Contains(key[at - 1]) || " /"u8.Contains(key[at + 1]),
-        [(byte)'\\', (byte)'x' or (byte)'u' or (byte)'U', var first, var second, ..] => char.IsAsciiHexDigit((char)first) && char.IsAsciiHexDigit((char)second),
+        [(byte)'\\', (byte)'x' or (byte)'u' or (byte)'U', var first, var second, ..] =>
+            char.IsAsciiHexDigit((char)first) && char.IsAsciiHexDigit((char)second),
         _ => false,
     };
 
@@ -71,6 +72,7 @@ internal static class KeyText
     // Default_Ignorable_Code_Points; and the blank braille pattern.
     private static bool IsInvisible(Rune rune) => !rune.IsAscii
         && (Rune.IsWhiteSpace(rune) || Rune.GetUnicodeCategory(rune) == UnicodeCategory.Format
-            || rune.Value is (>= 0x300 and <= 0x36F) or 0x115F or 0x1160 or 0x17B4 or 0x17B5 or (>= 0x180B and <= 0x180F) or 0x2065 or 0x3164 or (>= 0xFE00 and <= 0xFE0F)
+            || rune.Value is (>= 0x300 and <= 0x36F) or 0x115F or 0x1160 or 0x17B4 or 0x17B5
+                or (>= 0x180B and <= 0x180F) or 0x2065 or 0x3164 or (>= 0xFE00 and <= 0xFE0F)
                 or 0xFFA0 or (>= 0xFFF0 and <= 0xFFF8) or (>= 0xE0000 and <= 0xE0FFF) or 0x2800);
 }

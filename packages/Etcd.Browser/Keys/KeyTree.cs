@@ -337,7 +337,8 @@ public sealed class KeyTree(IEtcdKv kv, KeyRanges readable)
         {
             TreeNode node = folder.Key;
             node.CountRevision = folder.Max(static f => f.Revision);
-            node.Count = folder.Sum(static f => f.Count) + Since(node.CountRevision, node.Parent is null ? Prefix : node.Path).Sum(static c => DeltaOf(c.Event));
+            node.Count = folder.Sum(static f => f.Count)
+                + Since(node.CountRevision, node.Parent is null ? Prefix : node.Path).Sum(static c => DeltaOf(c.Event));
         }
     }
 

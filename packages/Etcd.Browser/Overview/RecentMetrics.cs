@@ -49,7 +49,8 @@ internal sealed class RecentMetrics(EtcdBrowserOptions options, TimeProvider clo
         do
         {
             long time = clock.GetTimestamp();
-            MetricsPage?[] read = await Task.WhenAll(connection.Endpoints.Select(async url => (await MetricsReader.ReadAsync(url, connection, stoppingToken)).Page));
+            MetricsPage?[] read =
+                await Task.WhenAll(connection.Endpoints.Select(async url => (await MetricsReader.ReadAsync(url, connection, stoppingToken)).Page));
             MetricsPage[] pages = [.. read.OfType<MetricsPage>().DistinctBy(ProcessOf)];
             if (last is { } previous)
                 _samples = [.. _samples.TakeLast(SamplesMax - 1), Compare(previous.Pages, pages, clock.GetElapsedTime(previous.Time, time))];

@@ -17,7 +17,8 @@ internal sealed record ServiceHealth(string Name, EtcdInstanceReport[] Reports, 
 {
     public int Instances => Reports.DistinctBy(static r => r.Instance).Count();
 
-    public int Rejecting => Reports.Where(static r => (r.Reason ?? r.Problem ?? r.AbandonedRolloutId) is not null).DistinctBy(static r => r.Instance).Count();
+    public int Rejecting =>
+        Reports.Where(static r => (r.Reason ?? r.Problem ?? r.AbandonedRolloutId) is not null).DistinctBy(static r => r.Instance).Count();
 
     public IEnumerable<string> PausedJobs => Schedules.Where(static s => s.IsPaused).Select(static s => $"{s.Name}: paused");
 
@@ -35,7 +36,8 @@ internal sealed record ServiceHealth(string Name, EtcdInstanceReport[] Reports, 
         else if (access.ReportingServices.Count > 0)
             reports.AddRange(await EtcdSettingsStore.GetInstancesOfAsync(client, access.ReportingServices, cancellationToken));
 
-        EtcdRolloutProgress[] rollouts = await FindRolloutsAsync(client, access, [.. reports.SelectMany(static r => r.Layers).Distinct()], cancellationToken);
+        EtcdRolloutProgress[] rollouts =
+            await FindRolloutsAsync(client, access, [.. reports.SelectMany(static r => r.Layers).Distinct()], cancellationToken);
         ILookup<string, EtcdInstanceReport> reportsOf = reports.ToLookup(static r => r.Service);
         ILookup<string, EtcdScheduleStatus> schedulesOf =
             (await new WorkReader(client, access.Readable).ReadSchedulesAsync(cancellationToken)).ToLookup(static s => s.Name.Split('/')[0]);
@@ -54,7 +56,8 @@ internal sealed record ServiceHealth(string Name, EtcdInstanceReport[] Reports, 
         _ => ScheduleText.ProblemOf(schedule, now) ?? schedule.Clash,
     };
 
-    private static async Task<EtcdRolloutProgress[]> FindRolloutsAsync(IEtcdClient client, Access access, string[] layers, CancellationToken cancellationToken)
+    private static async Task<EtcdRolloutProgress[]> FindRolloutsAsync(
+        IEtcdClient client, Access access, string[] layers, CancellationToken cancellationToken)
     {
         // Usually there is no candidate, which one count per root shows. The reader needs several calls per layer.
         long candidates = 0;

@@ -86,7 +86,8 @@ public sealed class BatchDraft() : Draft("")
 
     public override bool Overwrites(EtcdSettingsPlan plan) => Edits.Any(edit => edit.Draft.Overwrites(plan)) || plan.Changes.Except(Changes).Any();
 
-    private static bool IsSame(string subject, string other) => KeyPath.ToName(subject).Equals(KeyPath.ToName(other), StringComparison.OrdinalIgnoreCase);
+    private static bool IsSame(string subject, string other) =>
+        KeyPath.ToName(subject).Equals(KeyPath.ToName(other), StringComparison.OrdinalIgnoreCase);
 
     private static bool Overlap(Draft one, Draft other) => IsIn(one, other) || IsIn(other, one);
 

@@ -15,7 +15,12 @@ public sealed class KeyEffects(IEnumerable<EtcdKeyEffect> effects)
     {
         EtcdKeyEffect[] all = [.. changes.SelectMany(change => _byKey[change.Key])];
         HashSet<(string, string)> readers =
-            [.. from effect in all where effect.Effect is EtcdSettingEffect.InEffect or EtcdSettingEffect.Reloaded from r in effect.Instances select (r.Service, r.Instance)];
+        [
+            .. from effect in all
+               where effect.Effect is EtcdSettingEffect.InEffect or EtcdSettingEffect.Reloaded
+               from r in effect.Instances
+               select (r.Service, r.Instance),
+        ];
         return all.Where(e => e.Effect != EtcdSettingEffect.NotRead || !e.Instances.All(r => readers.Contains((r.Service, r.Instance))));
     }
 
@@ -30,7 +35,8 @@ public sealed class KeyEffects(IEnumerable<EtcdKeyEffect> effects)
     public IEnumerable<EtcdKeyEffect> ProblemsOf(EtcdEffectiveSetting setting)
     {
         IEnumerable<EtcdKeyEffect> all = _byKey[setting.Item.Key.ToString()];
-        bool isRead = all.Any(static effect => effect.Effect is not (EtcdSettingEffect.NotRead or EtcdSettingEffect.Overridden or EtcdSettingEffect.Unknown));
+        bool isRead =
+            all.Any(static effect => effect.Effect is not (EtcdSettingEffect.NotRead or EtcdSettingEffect.Overridden or EtcdSettingEffect.Unknown));
         return
             from effect in all
             where effect.Effect is EtcdSettingEffect.Overridden or EtcdSettingEffect.NeedsRestart or EtcdSettingEffect.Mixed

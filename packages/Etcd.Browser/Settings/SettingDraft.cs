@@ -33,7 +33,9 @@ public sealed class SettingDraft(string folder) : Draft(folder)
     /// <summary>Seals the text; null to store it as it is.</summary>
     public EtcdSealingKey? SealingKey { get; set; }
 
-    /// <summary>Whether the editor opened on a sealed value, and the person has not said how to store the new one. Null before it has opened.</summary>
+    /// <summary>
+    /// Whether the editor opened on a sealed value, and the person has not said how to store the new one. Null before it has opened.
+    /// </summary>
     public bool? NeedsChoice { get; set; }
 
     public bool IsDocument => Path.GetExtension(Name).ToUpperInvariant() is ".JSON" or ".YAML" or ".YML";
@@ -48,7 +50,9 @@ public sealed class SettingDraft(string folder) : Draft(folder)
     public static SettingDraft Of(string folder, EtcdSettingChange change) =>
         new(folder) { Name = KeyPath.ToName(change.Key[folder.Length..]), _originalText = change.OldValue, Text = change.NewValue, IsNew = false };
 
-    /// <summary>Starts from the text of the key that holds a setting: that in the batch, so that edits of a document add up, or the stored one.</summary>
+    /// <summary>
+    /// Starts from the text of the key that holds a setting: that in the batch, so that edits of a document add up, or the stored one.
+    /// </summary>
     public static async Task<SettingDraft> OfAsync(
         IEtcdClient client, EtcdEffectiveSetting setting, BatchDraft? batch, CancellationToken cancellationToken)
     {
@@ -96,7 +100,10 @@ public sealed class SettingDraft(string folder) : Draft(folder)
     private string? Seal()
     {
         if (NeedsChoice == true && SealingKey is null && !EtcdSealingKey.IsSealed(Text))
-            throw new EtcdConfigurationException("This value was sealed for a key that the browser lacks. Make a choice under 'Seal for', or paste a sealed value.");
+        {
+            throw new EtcdConfigurationException(
+                "This value was sealed for a key that the browser lacks. Make a choice under 'Seal for', or paste a sealed value.");
+        }
         if (SealingKey is null || Text is null || SealingKey.IsKeyOf(Text))
             return null;
         if (IsDocument)
@@ -111,5 +118,6 @@ public sealed class SettingDraft(string folder) : Draft(folder)
 
     // A plan also deletes the rest of a list or flag that the edit replaces.
     private bool IsOwnKey(string key) =>
-        key.StartsWith(Folder, StringComparison.Ordinal) && KeyPath.ToName(key[Folder.Length..]).Equals(SettingName, StringComparison.OrdinalIgnoreCase);
+        key.StartsWith(Folder, StringComparison.Ordinal)
+            && KeyPath.ToName(key[Folder.Length..]).Equals(SettingName, StringComparison.OrdinalIgnoreCase);
 }

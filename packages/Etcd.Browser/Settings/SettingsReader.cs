@@ -89,7 +89,8 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
             throw new EtcdConfigurationException($"'{prefix}' has more than {keysMax} keys. Choose a narrower layer.");
     }
 
-    private async Task<(Listing<Instance>, KeyEffects)> ReadInstancesAsync(IReadOnlyList<EtcdSettingChange> latest, CancellationToken cancellationToken)
+    private async Task<(Listing<Instance>, KeyEffects)> ReadInstancesAsync(
+        IReadOnlyList<EtcdSettingChange> latest, CancellationToken cancellationToken)
     {
         List<EtcdKeyEffect> effects = [];
         string[] folders = Access.ReportingServices is [] ? [] : [.. Folders.Where(Access.Readable.Covers)];
@@ -98,7 +99,8 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
             EtcdRollout rollout = await store.GetRolloutAsync(cancellationToken);
             effects.AddRange(rollout.Effects);
             // Those lack most deletions.
-            string[] missing = [.. latest.Select(static c => c.Key).Except(effects.Select(static e => e.Key)).Where(key => Layers.Contains(store.Prefix, key))];
+            string[] missing =
+                [.. latest.Select(static c => c.Key).Except(effects.Select(static e => e.Key)).Where(key => Layers.Contains(store.Prefix, key))];
             if (missing.Length > 0)
                 effects.AddRange(await store.GetEffectsAsync(missing, cancellationToken));
             return
@@ -128,7 +130,8 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
 
     private async Task<Listing<HistoryItem>> ReadHistoryAsync(CancellationToken cancellationToken)
     {
-        string[] missing = [.. Folders.SelectMany(static folder => (string[])[folder, Layers.HistoryOf(folder)]).Where(p => !Access.Readable.Covers(p))];
+        string[] missing =
+            [.. Folders.SelectMany(static folder => (string[])[folder, Layers.HistoryOf(folder)]).Where(p => !Access.Readable.Covers(p))];
         IEnumerable<string> folders = Folders.Where(folder => !missing.Contains(folder) && !missing.Contains(Layers.HistoryOf(folder)));
         Listing<HistoryItem> found = await ReadFoldersAsync(folders, async store =>
             (await store.GetHistoryAsync(cancellationToken)).Select(entry => new HistoryItem(store.Prefix, entry)), cancellationToken);

@@ -16,7 +16,8 @@ internal sealed class SignInFlags
     private readonly Option<string> _publicUrl = Flag<string>("--public-url", "URL that people open, such as that of an ingress");
     private readonly Option<string> _issuer = Flag<string>("--oidc-issuer", "URL of the OpenID Connect provider; enables single sign-on");
     private readonly Option<string> _clientId = Flag<string>("--oidc-client-id", "client ID at the provider");
-    private readonly Option<string[]> _scopes = Flag<string[]>("--oidc-scope", "scopes besides openid; by default profile, email and, if supported, offline_access");
+    private readonly Option<string[]> _scopes =
+        Flag<string[]>("--oidc-scope", "scopes besides openid; by default profile, email and, if supported, offline_access");
     private readonly Option<string[]> _parameters = Flag<string[]>("--oidc-parameter", "NAME=VALUE for the authorization request; repeatable");
     private readonly Option<string> _token = Flag<string>("--oidc-token", "token to send to the cluster: access (the default) or id");
     private readonly Option<string> _caFile = Flag<string>("--oidc-cacert", "the provider's CA: a PEM file, or base64: and its contents");

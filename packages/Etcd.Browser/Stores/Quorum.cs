@@ -40,7 +40,8 @@ internal static class Quorum
         double?[] hasLeader = await Task.WhenAll(connection.Endpoints.Select(
             async url => (await MetricsReader.ReadAsync(url, connection, cancellationToken)).Page?.Value("etcd_server_has_leader")));
         return hasLeader.Max() == 0
-            ? $"The cluster has no quorum: {hasLeader.Count(static one => one == 0)} of {hasLeader.Length} endpoints responded, and none has a leader. "
+            ? "The cluster has no quorum: "
+                + $"{hasLeader.Count(static one => one == 0)} of {hasLeader.Length} endpoints responded, and none has a leader. "
                 + "Signing in works again once a majority of the members are running and connected."
             : null;
     }

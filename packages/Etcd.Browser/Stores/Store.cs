@@ -110,8 +110,9 @@ internal sealed class Store(EtcdBrowserOptions options, Sessions sessions, Authe
             User = user;
             return true;
         }
-        catch (EtcdException e) when (e.ErrorId is EtcdErrorId.UserEmpty or EtcdErrorId.AuthFailed or EtcdErrorId.InvalidAuthToken or EtcdErrorId.PermissionDenied
-            or EtcdErrorId.UserNotFound || Token?.Problem is not null)
+        catch (EtcdException e)
+            when (e.ErrorId is EtcdErrorId.UserEmpty or EtcdErrorId.AuthFailed or EtcdErrorId.InvalidAuthToken or EtcdErrorId.PermissionDenied
+                or EtcdErrorId.UserNotFound || Token?.Problem is not null)
         {
             session?.IsRefused = true;
             return false;

@@ -24,7 +24,8 @@ internal static class ClusterCommands
         new DefragCommand(),
         new ParentCommand(
             "snapshot <subcommand>", "Manages snapshots", CommandGroups.Maintenance,
-            new SnapshotSaveCommand(), new EtcdutlCommand(new SnapshotStatusCommand()), new EtcdutlCommand(new Utl.Snapshots.SnapshotRestoreCommand())),
+            new SnapshotSaveCommand(), new EtcdutlCommand(new SnapshotStatusCommand()),
+            new EtcdutlCommand(new Utl.Snapshots.SnapshotRestoreCommand())),
         new RestoreCommand(),
         new MoveLeaderCommand(),
         new ParentCommand(

@@ -26,7 +26,8 @@ internal sealed class MoveLeaderCommand()
         });
     }
 
-    private static async Task<(Maintenance.MaintenanceClient Leader, ulong Id)> FindLeaderAsync(ServerConnection server, CancellationToken cancellation)
+    private static async Task<(Maintenance.MaintenanceClient Leader, ulong Id)> FindLeaderAsync(
+        ServerConnection server, CancellationToken cancellation)
     {
         foreach (string endpoint in server.Settings.Endpoints)
         {

@@ -44,8 +44,10 @@ internal sealed class LockCommand : ClientCommand
         await using var server = ServerConnection.Open(call);
         using var interruptHandler = new InterruptHandler(cancellation);
         long ttl = call.Get(_ttl) > 0 ? call.Get(_ttl) : DefaultOfSessions;
-        await using EtcdSession session = await server.WaitAsync(server.Client.Leases.CreateSessionAsync(TimeSpan.FromSeconds(ttl), interruptHandler.Token));
-        await using EtcdLock held = await server.WaitAsync(new EtcdMutex(session, RawText.Encode(call.Arguments[0])).LockAsync(interruptHandler.Token));
+        await using EtcdSession session =
+            await server.WaitAsync(server.Client.Leases.CreateSessionAsync(TimeSpan.FromSeconds(ttl), interruptHandler.Token));
+        await using EtcdLock held =
+            await server.WaitAsync(new EtcdMutex(session, RawText.Encode(call.Arguments[0])).LockAsync(interruptHandler.Token));
         RangeResponse key = await server.Keys.RangeAsync(SessionKeys.RequestOf(held.Key), cancellationToken: interruptHandler.Token);
         if (!SessionKeys.IsHeld(key, session, held.FencingRevision))
             throw new CommandFailedException(ExitCodes.Error, "lock lost on init");

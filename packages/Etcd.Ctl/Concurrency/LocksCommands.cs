@@ -11,7 +11,8 @@ namespace Etcd.Ctl.Concurrency;
 internal static class LocksCommands
 {
     public static ParentCommand Create() => new(
-        "locks <subcommand>", "Shows who holds locks and leads elections, and evicts holders", CommandGroups.Concurrency, new ListCommand(), new EvictCommand())
+        "locks <subcommand>", "Shows who holds locks and leads elections, and evicts holders",
+        CommandGroups.Concurrency, new ListCommand(), new EvictCommand())
     {
         RejectsUnknownCommands = true,
     };
@@ -75,7 +76,10 @@ internal static class LocksCommands
             var inspector = new EtcdLockInspector(server.Client);
             (EtcdKey name, EtcdLockEntry entry) = await FindAsync(inspector, RawText.Encode(typed), cancellation);
             if (!await inspector.EvictAsync(entry, cancellation))
-                throw new CommandFailedException(ExitCodes.Error, $"nobody was evicted: {LocksOutput.OwnerOf(entry)} had already released {KeyText.Of(name)}");
+            {
+                throw new CommandFailedException(
+                    ExitCodes.Error, $"nobody was evicted: {LocksOutput.OwnerOf(entry)} had already released {KeyText.Of(name)}");
+            }
             server.Print(new CommandOutput
             {
                 Simple = output => output.WriteLine($"Evicted {LocksOutput.OwnerOf(entry)} from {KeyText.Of(name)}"),
@@ -83,7 +87,8 @@ internal static class LocksCommands
             });
         }
 
-        private static async Task<(EtcdKey Name, EtcdLockEntry Entry)> FindAsync(EtcdLockInspector inspector, EtcdKey typed, CancellationToken cancellation)
+        private static async Task<(EtcdKey Name, EtcdLockEntry Entry)> FindAsync(
+            EtcdLockInspector inspector, EtcdKey typed, CancellationToken cancellation)
         {
             if (await inspector.ListAsync(EtcdRange.Single(typed), cancellation) is [{ } owned])
                 return (owned.Name, owned.Entries.First(entry => entry.Key == typed));
@@ -94,10 +99,12 @@ internal static class LocksCommands
             return holders switch
             {
                 [] when entries.FirstOrDefault(entry => entry.State == EtcdLockState.Blocking) is { } other => throw new CommandFailedException(
-                    ExitCodes.Error, $"{KeyText.Of(typed)} is blocked by the key {KeyText.Of(other.Key)}, which may be other data; look at it with \"get\", and delete it with \"del\""),
+                    ExitCodes.Error, $"{KeyText.Of(typed)} is blocked by the key {KeyText.Of(other.Key)}, which may be other data; "
+                        + "look at it with \"get\", and delete it with \"del\""),
                 [var only] => (typed, only),
                 [] => throw new CommandFailedException(ExitCodes.Error, $"nobody holds {KeyText.Of(typed)}; \"locks list\" shows the full names"),
-                _ => throw new CommandFailedException(ExitCodes.Error, $"{KeyText.Of(typed)} has several holders; give the key of one, from \"locks list\""),
+                _ => throw new CommandFailedException(
+                    ExitCodes.Error, $"{KeyText.Of(typed)} has several holders; give the key of one, from \"locks list\""),
             };
         }
     }

@@ -18,7 +18,10 @@ internal sealed class AppHostRestart(IEtcdClient client, EtcdSettingsStore store
             : (await store.GetAffectedInstancesAsync(plan, cancellation)).Select(static instance => instance.Service);
         string[] services = [.. readers.Distinct()];
         if (services.Length == 0)
-            throw new EtcdConfigurationException($"No instance reports that it reads these keys below '{store.Prefix}', so the AppHost has nothing to restart.");
+        {
+            throw new EtcdConfigurationException(
+                $"No instance reports that it reads these keys below '{store.Prefix}', so the AppHost has nothing to restart.");
+        }
 
         var request = new RestartRequest($"{Guid.NewGuid():N}", store.Prefix, services);
         await using EtcdSession lease = await client.Leases.CreateSessionAsync(LeaseTime, cancellation);

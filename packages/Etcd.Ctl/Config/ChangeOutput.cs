@@ -12,7 +12,8 @@ internal sealed class ChangeOutput(bool showsSecrets)
     public static Flag<bool> NewShowSecretsFlag() => Flag.Switch("show-secrets", "do not mask values that look like secrets");
 
     /// <summary>A masked value as people see it. Only a mask for a whole value has no quotes.</summary>
-    public static string TextOf(string? value) => value is null ? "(none)" : value is EtcdSecrets.Hidden or EtcdSecrets.Sealed ? value : GoText.Quote(value);
+    public static string TextOf(string? value) =>
+        value is null ? "(none)" : value is EtcdSecrets.Hidden or EtcdSecrets.Sealed ? value : GoText.Quote(value);
 
     public static void Warn(Invocation call, IEnumerable<string> warnings)
     {

@@ -10,7 +10,8 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
     private readonly Flag<string> _format = SettingsFiles.NewFormatFlag();
     private readonly Flag<bool> _prune = Flag.Switch("prune", "delete the settings below <prefix> that are not in the file");
     private readonly Flag<long> _unchangedSince = Flag.Number("if-unchanged-since", "fail if a setting changed after this revision");
-    private readonly Flag<bool> _noManualEdits = Flag.Switch("if-no-manual-edits", "with --dry-run or --check: also fail if the import would overwrite a manual edit");
+    private readonly Flag<bool> _noManualEdits =
+        Flag.Switch("if-no-manual-edits", "with --dry-run or --check: also fail if the import would overwrite a manual edit");
     private readonly Flag<bool> _overwrite = Flag.Switch("overwrite-manual-edits", "overwrite what someone has edited since the last import");
 
     public ConfigImportCommand()

@@ -10,7 +10,8 @@ namespace Etcd.Ctl.Config;
 /// <summary><c>config purge PREFIX</c>.</summary>
 internal sealed class ConfigPurgeCommand : ConfigCommand
 {
-    private readonly Flag<IReadOnlyList<string>> _settings = Flag.Texts("setting", "purge only this setting or section, such as Db:Password (repeatable)");
+    private readonly Flag<IReadOnlyList<string>> _settings =
+        Flag.Texts("setting", "purge only this setting or section, such as Db:Password (repeatable)");
     private readonly Flag<bool> _dryRun = Flag.Switch("dry-run", "only list the settings that have old values");
 
     public ConfigPurgeCommand()
@@ -35,7 +36,8 @@ internal sealed class ConfigPurgeCommand : ConfigCommand
             throw Refusals.BadArguments("--setting needs a name");
 
         EtcdPurgeResult result = await store.PurgeAsync(call.Get(_settings), call.Get(_dryRun), cancellation);
-        server.Print(AnswerOf(result, call.Get(_dryRun) ? "would be purged" : "purged", call.Get(_dryRun) ? [] : CopiesOf(result, SuggestedCommandLine.Of(call))));
+        server.Print(AnswerOf(
+            result, call.Get(_dryRun) ? "would be purged" : "purged", call.Get(_dryRun) ? [] : CopiesOf(result, SuggestedCommandLine.Of(call))));
         if (result.DeniedPrefixes.Count > 0)
         {
             throw new EtcdConfigurationException(

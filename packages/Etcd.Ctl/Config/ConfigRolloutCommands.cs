@@ -7,7 +7,8 @@ using Etcd.Ctl.Connection;
 namespace Etcd.Ctl.Config;
 
 /// <summary><c>config watch PREFIX</c>.</summary>
-internal sealed class ConfigWatchCommand() : ConfigCommand("watch <prefix>", "Follows the gradual rollout in progress; fails if it is aborted", arguments: 1)
+internal sealed class ConfigWatchCommand()
+    : ConfigCommand("watch <prefix>", "Follows the gradual rollout in progress; fails if it is aborted", arguments: 1)
 {
     public static EtcdConfigurationException NoRollout(EtcdSettingsStore store) =>
         new($"no rollout of exactly {store.Prefix} is in progress; \"config history\" shows those that have ended");
@@ -60,7 +61,10 @@ internal sealed class ConfigPromoteCommand : ConfigCommand
         {
             throw await store.GetRolloutProgressAsync(cancellation) is null
                 ? ConfigWatchCommand.NoRollout(store)
-                : new EtcdConfigurationException("the instances are still validating the candidate, which cannot be skipped") { Failure = EtcdSettingsFailure.Busy };
+                : new EtcdConfigurationException("the instances are still validating the candidate, which cannot be skipped")
+                {
+                    Failure = EtcdSettingsFailure.Busy,
+                };
         }
 
         server.Print(new CommandOutput

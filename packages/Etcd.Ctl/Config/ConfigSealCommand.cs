@@ -49,7 +49,8 @@ internal sealed class ConfigSealCommand : ConsoleCommand
             if (text.Length >= DefaultRequestBytes)
             {
                 call.Terminal.Error.WriteLine(
-                    $"Warning: the sealed value has {text.Length} bytes. A cluster refuses it unless --max-request-bytes is higher; the default is 1.5 MiB.");
+                    $"Warning: the sealed value has {text.Length} bytes. "
+                        + "A cluster refuses it unless --max-request-bytes is higher; the default is 1.5 MiB.");
             }
         }
         catch (EtcdConfigurationException e)
@@ -74,6 +75,8 @@ internal sealed class ConfigSealCommand : ConsoleCommand
             return Prompt.AskSecret(terminal with { Output = terminal.Error }, "Value: ");
 
         string? text = TextInput.Decode(terminal.Input.ReadToEnd());
-        return text?.Contains('\0', StringComparison.Ordinal) == false ? text : throw new EtcdConfigurationException($"The value {TextInput.Refusal}.");
+        return text?.Contains('\0', StringComparison.Ordinal) == false
+            ? text
+            : throw new EtcdConfigurationException($"The value {TextInput.Refusal}.");
     }
 }

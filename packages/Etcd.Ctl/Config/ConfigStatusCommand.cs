@@ -7,7 +7,10 @@ namespace Etcd.Ctl.Config;
 
 /// <summary><c>config status PREFIX</c>.</summary>
 internal sealed class ConfigStatusCommand()
-    : ConfigCommand("status <prefix>", "Shows what each instance runs, and what it has read; fails if one rejects the settings, fails with them or started with others", arguments: 1)
+    : ConfigCommand(
+        "status <prefix>",
+        "Shows what each instance runs, and what it has read; fails if one rejects the settings, fails with them or started with others",
+        arguments: 1)
 {
     protected override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {

@@ -91,19 +91,23 @@ internal abstract class ConfigWriteCommand : ConfigCommand
             server.Print(output.Of(review, result));
             // Only for people: some pipelines fail on any output to stderr.
             if (result.Changes.Count > 0 && !call.Get(_wait) && call.Terminal.IsOfProcess && !Console.IsErrorRedirected)
-                call.Terminal.Error.WriteLine($"Stored. To see what the instances have read: {SuggestedCommandLine.Of(call)} config status {ShellQuoting.Of(store.Prefix)}");
+            {
+                call.Terminal.Error.WriteLine(
+                    $"Stored. To see what the instances have read: {SuggestedCommandLine.Of(call)} config status {ShellQuoting.Of(store.Prefix)}");
+            }
         }
         else
         {
             server.Print(output.Of(review));
-            string[] ended = call.Get(_wait) ? [.. (await store.GetRunningRolloutsAsync(cancellation)).Where(plan.Ends).Select(static r => r.Progress.Id)] : [];
+            string[] ended = call.Get(_wait)
+                ? [.. (await store.GetRunningRolloutsAsync(cancellation)).Where(plan.Ends).Select(static r => r.Progress.Id)]
+                : [];
             if (call.Get(_rollout.RestartWith) == RestartRequest.Program)
                 gradual = gradual with { Restart = new AppHostRestart(server.Client, store, plan).RunAsync };
             gradual = gradual with { OnProgress = new ProgressOutput(call, server).Show };
-            result = new(await RollOutAsync(stop => isCheck ? store.CheckAsync(plan, author, gradual, stop) : store.RollOutAsync(plan, author, comment, gradual, stop), cancellation), plan.Changes)
-            {
-                EndedRollouts = ended,
-            };
+            Task<EtcdRolloutProgress> Drive(CancellationToken stop) =>
+                isCheck ? store.CheckAsync(plan, author, gradual, stop) : store.RollOutAsync(plan, author, comment, gradual, stop);
+            result = new(await RollOutAsync(Drive, cancellation), plan.Changes) { EndedRollouts = ended };
         }
 
         if (!call.Get(_wait))
@@ -112,14 +116,18 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         EtcdRollout rollout = await store.WaitForPropagationAsync(result, call.Get(_waitTimeout), cancellation);
         server.Print(RolloutOutput.OfWait(rollout));
         if (!rollout.IsComplete)
-            throw new CommandFailedException(ExitCodes.Error, RolloutOutput.FailureOf(rollout) + await UndoHintAsync(call, store, result, rollout, cancellation));
+        {
+            throw new CommandFailedException(
+                ExitCodes.Error, RolloutOutput.FailureOf(rollout) + await UndoHintAsync(call, store, result, rollout, cancellation));
+        }
     }
 
     // Only a warning, because something may renew the file, as the kubelet does.
     private static void WarnOfTokenExpiry(Invocation call, ServerConnection server, EtcdRolloutOptions rollout)
     {
         TimeSpan stage = rollout.Bake + StageDoubtMax;
-        DateTimeOffset end = DateTimeOffset.UtcNow + (rollout.Restart is null ? rollout.CheckTimeout + (rollout.Stages.Count * stage) : rollout.RestartTimeout + stage);
+        TimeSpan longest = rollout.Restart is null ? rollout.CheckTimeout + (rollout.Stages.Count * stage) : rollout.RestartTimeout + stage;
+        DateTimeOffset end = DateTimeOffset.UtcNow + longest;
         if (Credentials.ExpiryOf(server.Settings.Options) is { } expiry && expiry < end)
         {
             ChangeOutput.Warn(call, [FormattableString.Invariant($"The token expires at {expiry:u}, but the stages may last until {end:u}. ")
@@ -155,7 +163,10 @@ internal abstract class ConfigWriteCommand : ConfigCommand
             .. (await store.GetHistoryAsync(cancellation)).Where(entry => entry.AbortReason is null).Select(entry => entry.Revision)
                 .Where(revision => revision < result.Revision && rollout.Rejected.Any(report => report.Revision > 0 && report.Revision < revision)),
         ];
-        return $"\n  the change is stored; to undo it: {SuggestedCommandLine.Of(call)} config revert {ShellQuoting.Of(store.Prefix)} {result.Revision}"
-            + (earlier.Length == 0 ? "" : $"\n  these earlier changes are not in use either, and may have to be reverted next: {string.Join(", ", earlier)}");
+        return "\n  the change is stored; "
+            + $"to undo it: {SuggestedCommandLine.Of(call)} config revert {ShellQuoting.Of(store.Prefix)} {result.Revision}"
+            + (earlier.Length == 0
+                ? ""
+                : $"\n  these earlier changes are not in use either, and may have to be reverted next: {string.Join(", ", earlier)}");
     }
 }

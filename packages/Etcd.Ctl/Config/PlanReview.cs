@@ -7,7 +7,8 @@ namespace Etcd.Ctl.Config;
 /// <param name="Plan">The plan.</param>
 /// <param name="Overwritten">The manual edits that it overwrites.</param>
 /// <param name="Running">The rollouts in progress.</param>
-internal sealed record PlanReview(EtcdSettingsPlan Plan, IReadOnlyList<EtcdSettingsHistoryEntry> Overwritten, IReadOnlyList<EtcdRunningRollout> Running)
+internal sealed record PlanReview(
+    EtcdSettingsPlan Plan, IReadOnlyList<EtcdSettingsHistoryEntry> Overwritten, IReadOnlyList<EtcdRunningRollout> Running)
 {
     /// <summary>Reads the review, and prints its warnings. Unless it needs the edits, it works without access to the history.</summary>
     public static async Task<PlanReview> ReadAsync(

@@ -42,7 +42,8 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
             return;
 
         throw new CommandFailedException(
-            ExitCodes.Error, $"the {(end.Stages.Count == 0 ? "check failed" : "rollout was aborted")}, and no setting has changed: {Plain(reason)}{AdviceFor(end)}");
+            ExitCodes.Error,
+            $"the {(end.Stages.Count == 0 ? "check failed" : "rollout was aborted")}, and no setting has changed: {Plain(reason)}{AdviceFor(end)}");
     }
 
     /// <summary>Names and reasons come from other machines.</summary>
@@ -52,7 +53,8 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
     {
         { Stage: 0 } => "",
         { Failure: EtcdSettingsFailure.Untried, IsByRestart: false } when end.AbortReason!.Contains("by restart", StringComparison.Ordinal) =>
-            "\n  for a key that is read at startup, replace --stages with --restart-with \"kubectl rollout restart deployment/NAME\", or locally with --restart-with apphost"
+            "\n  for a key that is read at startup, replace --stages with --restart-with \"kubectl rollout restart deployment/NAME\", "
+                + "or locally with --restart-with apphost"
             + "\n  to commit it untried, pass --allow-untried",
         { Failure: EtcdSettingsFailure.Untried } => "\n  to commit it untried, pass --allow-untried",
         { IsByRestart: true } => "\n  if the program has deployed a new version, roll that back too",

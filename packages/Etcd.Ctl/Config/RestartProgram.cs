@@ -28,7 +28,8 @@ internal sealed partial class RestartProgram(string[] words, bool keepsOutputCle
         string[] unquoted = [.. words.Select(static word => string.Concat(word.Groups["part"].Captures))];
         string? fault = words.Any(static word => word.Groups["unclosed"].Success) ? "has a quote that is not closed"
             : unquoted is [] or ["", ..] ? "needs a program, such as \"kubectl rollout restart deployment/orders\""
-            : Assignment.IsMatch(unquoted[0]) || words.Any(static word => word.Value is "&&" or "||" or "|" or "&" or ";" or "<" or ">" or ">>" or "2>&1")
+            : Assignment.IsMatch(unquoted[0])
+                || words.Any(static word => word.Value is "&&" or "||" or "|" or "&" or ";" or "<" or ">" or ">>" or "2>&1")
                 ? "runs one program, without a shell. For more, pass a script, or \"sh -c '...'\""
             : null;
         return fault is null ? new(unquoted, keepsOutputClean) : throw Refusals.BadArguments($"--restart-with {fault}");

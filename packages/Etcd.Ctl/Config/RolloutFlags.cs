@@ -13,22 +13,29 @@ internal sealed class RolloutFlags
 
     public Flag<bool> Check { get; } = Flag.Switch("check", "only ask the running instances whether they accept the change");
 
-    public Flag<string> Stages { get; } = Flag.Text("stages", "roll out gradually, to this many instances of each service in turn, such as 1,25%,100%");
+    public Flag<string> Stages { get; } =
+        Flag.Text("stages", "roll out gradually, to this many instances of each service in turn, such as 1,25%,100%");
 
     public Flag<string> RestartWith { get; } =
-        Flag.Text("restart-with", "roll out to the instances that this program starts, such as \"kubectl rollout restart deployment/orders\", or apphost");
+        Flag.Text(
+            "restart-with", "roll out to the instances that this program starts, such as \"kubectl rollout restart deployment/orders\", or apphost");
 
     public Flag<TimeSpan> RestartTimeout { get; } =
-        Flag.Duration("restart-timeout", "with --restart-with: how long to wait for the next instance to be replaced", new EtcdRolloutOptions().RestartTimeout);
+        Flag.Duration(
+            "restart-timeout", "with --restart-with: how long to wait for the next instance to be replaced", new EtcdRolloutOptions().RestartTimeout);
 
     public Flag<TimeSpan> Bake { get; } = Flag.Duration("bake", "in a rollout: how long each stage is observed", new EtcdRolloutOptions().Bake);
 
-    public Flag<long> MinCalls { get; } = Flag.Number("min-calls", "in a rollout: go back unless the canaries of each service have this many calls in each stage");
+    public Flag<long> MinCalls { get; } =
+        Flag.Number("min-calls", "in a rollout: go back unless the canaries of each service have this many calls in each stage");
 
     public Flag<IReadOnlyList<string>> Expect { get; } =
-        Flag.Texts("expect", "in a rollout: accept these intended effects: errors, 4xx, 3xx, latency, traffic, outgoing, connections, work, or a signal's name");
+        Flag.Texts(
+            "expect",
+            "in a rollout: accept these intended effects: errors, 4xx, 3xx, latency, traffic, outgoing, connections, work, or a signal's name");
 
-    public Flag<bool> AllowUntried { get; } = Flag.Switch("allow-untried", "in a rollout: commit although no canary has tried a key, or a service got no calls");
+    public Flag<bool> AllowUntried { get; } =
+        Flag.Switch("allow-untried", "in a rollout: commit although no canary has tried a key, or a service got no calls");
 
     public IEnumerable<IFlag> All => [Check, Stages, RestartWith, RestartTimeout, Bake, MinCalls, Expect, AllowUntried];
 

@@ -19,10 +19,13 @@ internal static class RolloutOutput
         FaultOf(rollout) ?? (keys.Any(static key => key.MissingOn > 0) ? EtcdSettingsFailure.Unhealthy : null);
 
     private static EtcdSettingsFailure? FaultOf(EtcdRollout rollout) =>
-        rollout.Failing.Count + rollout.Abandoned.Count > 0 ? EtcdSettingsFailure.Unhealthy : rollout.Rejected.Count > 0 ? EtcdSettingsFailure.Rejected : null;
+        rollout.Failing.Count + rollout.Abandoned.Count > 0 ? EtcdSettingsFailure.Unhealthy
+            : rollout.Rejected.Count > 0 ? EtcdSettingsFailure.Rejected
+            : null;
 
     private static CommandOutput Of(
-        EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running, IReadOnlyList<EtcdSealingKeyUse> keys, bool listsApplied, EtcdSettingsFailure? failure) => new()
+        EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running,
+        IReadOnlyList<EtcdSealingKeyUse> keys, bool listsApplied, EtcdSettingsFailure? failure) => new()
         {
             Simple = output =>
             {
@@ -41,7 +44,10 @@ internal static class RolloutOutput
                 foreach (EtcdInstanceReport report in rollout.Failing)
                     output.WriteLine($"{LineOf(report)}, and fails with it: {KeyText.Of(report.Problem!)}");
                 foreach (EtcdInstanceReport report in rollout.Abandoned)
-                    output.WriteLine($"{NameOf(report)}: started with the candidate of rollout {KeyText.Of(report.AbandonedRolloutId!)}, which was not committed; restart it");
+                {
+                    output.WriteLine($"{NameOf(report)}: started with the candidate of rollout {KeyText.Of(report.AbandonedRolloutId!)}, "
+                        + "which was not committed; restart it");
+                }
                 foreach (EtcdInstanceReport report in rollout.Stopped)
                     output.WriteLine($"{NameOf(report)}: stopped");
                 foreach (EtcdInstanceReport report in rollout.Vanished)
@@ -77,10 +83,13 @@ internal static class RolloutOutput
 
     public static string FailureOf(EtcdRollout rollout) => rollout switch
     {
-        { Failing: [var first, ..] } => $"{rollout.Failing.Count} of {rollout.Total} instances use the settings, and fail with them: {KeyText.Of(first.Problem!)}",
+        { Failing: [var first, ..] } =>
+            $"{rollout.Failing.Count} of {rollout.Total} instances use the settings, and fail with them: {KeyText.Of(first.Problem!)}",
         { Rejected: [var first, ..] } => $"{rollout.Rejected.Count} of {rollout.Total} instances rejected the settings: {ReasonOf(first)}",
-        { Abandoned.Count: > 0 } => $"{rollout.Abandoned.Count} of {rollout.Total} instances started with a candidate that was not committed; restart them",
-        { Vanished.Count: > 0 } => $"{rollout.Vanished.Count} of {rollout.Total} instances vanished, and may still use the earlier settings. A retry will not see them",
+        { Abandoned.Count: > 0 } =>
+            $"{rollout.Abandoned.Count} of {rollout.Total} instances started with a candidate that was not committed; restart them",
+        { Vanished.Count: > 0 } =>
+            $"{rollout.Vanished.Count} of {rollout.Total} instances vanished, and may still use the earlier settings. A retry will not see them",
         { Total: 0 } => "no instance reports these settings; check the prefix, "
             + "and set ReportStatus in the application's AddEtcdConfiguration",
         _ => $"timed out waiting for {rollout.Pending.Count} of {rollout.Total} instances",

@@ -7,7 +7,8 @@ namespace Etcd.Ctl.Config;
 /// <summary>The file argument and its flags.</summary>
 internal static class SettingsFiles
 {
-    public static Flag<IReadOnlyList<string>> InClear { get; } = Flag.Texts("in-clear", "names of settings that are no secrets, although they look so");
+    public static Flag<IReadOnlyList<string>> InClear { get; } =
+        Flag.Texts("in-clear", "names of settings that are no secrets, although they look so");
 
     public static Flag<string> NewFormatFlag(string value = "") => Flag.Text(
         "format", "file format: json, yaml or env" + (value.Length == 0 ? " (default: by file name)" : ""), value, null, "json", "yaml", "env");

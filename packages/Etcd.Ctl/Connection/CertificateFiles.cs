@@ -11,14 +11,18 @@ internal static class CertificateFiles
     /// <summary>Checks the files that the flags name; null stands for a flag that is not set.</summary>
     /// <exception cref="CommandFailedException">A file is missing, or cannot be read.</exception>
     public static void Check(
-        Invocation call, Flag<string> certificateFlag, string? certificate, Flag<string> keyFlag, string? key, Flag<string> authoritiesFlag, string? authorities)
+        Invocation call, Flag<string> certificateFlag, string? certificate,
+        Flag<string> keyFlag, string? key, Flag<string> authoritiesFlag, string? authorities)
     {
         (Flag<string> Flag, string? File)[] files = [(certificateFlag, certificate), (keyFlag, key), (authoritiesFlag, authorities)];
         if (Array.Find(files, static given => PemFiles.IsContent(given.File)).Flag is { } misused)
             throw Refusals.BadArguments($"{call.NameOf(misused)} is the content of a PEM file, not a path");
 
         if (certificate is null != key is null)
-            throw Refusals.BadArguments($"KeyFile and CertFile must both be present[key: {key}, cert: {certificate}] ({call.NameOf(keyFlag)} and {call.NameOf(certificateFlag)})");
+        {
+            throw Refusals.BadArguments($"KeyFile and CertFile must both be present[key: {key}, "
+                + $"cert: {certificate}] ({call.NameOf(keyFlag)} and {call.NameOf(certificateFlag)})");
+        }
 
         foreach ((Flag<string> flag, string? file) in files)
         {

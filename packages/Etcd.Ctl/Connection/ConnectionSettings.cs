@@ -75,7 +75,9 @@ internal sealed class ConnectionSettings
     /// <summary>The address that the client connects to.</summary>
     public string AddressOf(string endpoint) => AddressOf(endpoint, _hasTls);
 
-    /// <summary>The address that a client connects to. Without a scheme, it has TLS if a flag asks for TLS; without a host, it is this machine's.</summary>
+    /// <summary>
+    /// The address that a client connects to. Without a scheme, it has TLS if a flag asks for TLS; without a host, it is this machine's.
+    /// </summary>
     /// <param name="endpoint">The endpoint as it was given.</param>
     /// <param name="hasTls">Whether a flag asks for TLS.</param>
     public static string AddressOf(string endpoint, bool hasTls)
@@ -88,10 +90,12 @@ internal sealed class ConnectionSettings
 
     private static EtcdTlsOptions? TlsOf(Invocation call, GlobalFlags flags)
     {
-        (string? certificate, string? key, string? authorities) = (FileOf(call, flags.Certificate), FileOf(call, flags.Key), FileOf(call, flags.Authorities));
+        (string? certificate, string? key, string? authorities) =
+            (FileOf(call, flags.Certificate), FileOf(call, flags.Key), FileOf(call, flags.Authorities));
         string domain = call.Get(flags.InsecureDiscovery) ? "" : call.Get(flags.DiscoveryDomain);
         string? inline = FileOf(call, flags.AuthoritiesData);
-        bool asks = (certificate ?? key ?? authorities ?? inline) is not null || domain.Length > 0 || !call.Get(flags.InsecureTransport) || call.Get(flags.SkipVerify);
+        bool asks = (certificate ?? key ?? authorities ?? inline) is not null || domain.Length > 0
+            || !call.Get(flags.InsecureTransport) || call.Get(flags.SkipVerify);
         if (!asks)
             return null;
 

@@ -45,7 +45,8 @@ internal static class Credentials
 
     /// <summary>When the token that is now in the file expires; null if that is unknown.</summary>
     public static DateTimeOffset? ExpiryOf(EtcdClientOptions options) =>
-        ReadToken<DateTimeOffset?>(options, static claims => (double?)claims?["exp"] is { } seconds ? DateTimeOffset.FromUnixTimeSeconds((long)seconds) : null);
+        ReadToken<DateTimeOffset?>(
+            options, static claims => (double?)claims?["exp"] is { } seconds ? DateTimeOffset.FromUnixTimeSeconds((long)seconds) : null);
 
     /// <summary>Reads the flags for a user, <c>name[:password]</c>, and for a password.</summary>
     /// <param name="terminal">Where to ask for a password that is missing.</param>
@@ -69,7 +70,8 @@ internal static class Credentials
                 ? read(JsonNode.Parse(Base64Url.DecodeFromChars(claims)))
                 : default;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or JsonException or InvalidOperationException or ArgumentException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException
+            or FormatException or JsonException or InvalidOperationException or ArgumentException)
         {
             // The first call reports it.
             return default;

@@ -18,7 +18,8 @@ internal sealed class GlobalFlags
     public readonly Flag<TimeSpan> KeepAliveTimeout = Flag.Duration("keepalive-timeout", "timeout for keepalive pings", TimeSpan.FromSeconds(6));
     public readonly Flag<long> MaxRequestBytes = Flag.Number("max-request-bytes", "maximum request size in bytes (0 for 2 MiB)");
     public readonly Flag<long> MaxReceiveBytes = Flag.Number("max-recv-bytes", "maximum response size in bytes (0 for no limit)");
-    public readonly Flag<bool> InsecureTransport = Flag.Switch("insecure-transport", "connect without TLS unless an endpoint or certificate flag requires it", isOn: true);
+    public readonly Flag<bool> InsecureTransport =
+        Flag.Switch("insecure-transport", "connect without TLS unless an endpoint or certificate flag requires it", isOn: true);
     public readonly Flag<bool> InsecureDiscovery = Flag.Switch("insecure-discovery", "accept non-TLS endpoints from SRV records", isOn: true);
     public readonly Flag<bool> SkipVerify = Flag.Switch("insecure-skip-tls-verify", "skip server certificate verification (unsafe: for tests only)");
     public readonly Flag<string> Certificate = Flag.Text("cert", "client certificate file");
@@ -28,7 +29,8 @@ internal sealed class GlobalFlags
     public readonly Flag<SecretValue> Token = Flag.Secret("auth-jwt-token", "JWT to authenticate with, instead of --user and --password");
     public readonly Flag<SecretValue> User = Flag.Secret("user", "name[:password] to authenticate with; prompts if the password is omitted");
     public readonly Flag<SecretValue> Password = Flag.Secret("password", "password to authenticate with; --user is then only the name");
-    public readonly Flag<string> TokenFile = Flag.Text("token-file", "file with a token to authenticate with; read again when it is rotated; --user chooses among its users");
+    public readonly Flag<string> TokenFile =
+        Flag.Text("token-file", "file with a token to authenticate with; read again when it is rotated; --user chooses among its users");
     public readonly Flag<string> DiscoveryDomain = Flag.Text("discovery-srv", "domain whose SRV records list the members", letter: 'd');
     public readonly Flag<string> DiscoveryName = Flag.Text("discovery-srv-name", "suffix of the service name in SRV discovery");
 
@@ -37,8 +39,9 @@ internal sealed class GlobalFlags
     {
         All =
         [
-            Endpoints, Debug, WriteOut, Hex, DialTimeout, CommandTimeout, KeepAliveTime, KeepAliveTimeout, MaxRequestBytes, MaxReceiveBytes, InsecureTransport,
-            InsecureDiscovery, SkipVerify, Certificate, Key, Authorities, AuthoritiesData, Token, User, Password, TokenFile, DiscoveryDomain, DiscoveryName,
+            Endpoints, Debug, WriteOut, Hex, DialTimeout, CommandTimeout, KeepAliveTime, KeepAliveTimeout, MaxRequestBytes, MaxReceiveBytes,
+            InsecureTransport, InsecureDiscovery, SkipVerify, Certificate, Key, Authorities, AuthoritiesData, Token, User, Password, TokenFile,
+            DiscoveryDomain, DiscoveryName,
         ];
         program.Add(All);
     }

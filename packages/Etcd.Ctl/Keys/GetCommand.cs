@@ -37,7 +37,8 @@ internal sealed class GetCommand : ClientCommand
         : base("get [options] <key> [range_end]", "Reads a key or a range of keys", CommandGroups.Keys)
     {
         Add(
-            _consistency, _order, _sortBy, _limit, _prefix, _fromKey, _revision, _keysOnly, _countOnly, _valueOnly, _minCreate, _maxCreate, _minModify, _maxModify,
+            _consistency, _order, _sortBy, _limit, _prefix, _fromKey, _revision, _keysOnly,
+            _countOnly, _valueOnly, _minCreate, _maxCreate, _minModify, _maxModify,
             _stream);
     }
 
@@ -102,7 +103,8 @@ internal sealed class GetCommand : ClientCommand
         _ => throw new CommandFailedException(ExitCodes.BadFeature, $"unknown consistency flag {GoText.Quote(consistency)}"),
     };
 
-    private static async Task<RangeResponse> ReadStreamAsync(ServerConnection server, RangeRequest request, bool isLimited, CancellationToken cancellation)
+    private static async Task<RangeResponse> ReadStreamAsync(
+        ServerConnection server, RangeRequest request, bool isLimited, CancellationToken cancellation)
     {
         // A large range takes its time, so there is a limit only if the user sets one.
         DateTime? deadline = isLimited ? DateTime.UtcNow + server.Settings.Options.Timeout : null;

@@ -16,7 +16,8 @@ internal sealed class LeaseRevokeCommand() : ClientCommand("revoke <leaseID>", "
         await using var server = ServerConnection.Open(call);
         try
         {
-            LeaseRevokeResponse response = await server.Leases.LeaseRevokeAsync(new LeaseRevokeRequest { ID = lease }, cancellationToken: cancellation);
+            LeaseRevokeResponse response =
+                await server.Leases.LeaseRevokeAsync(new LeaseRevokeRequest { ID = lease }, cancellationToken: cancellation);
             server.Print(HeaderOutput.Answer(response, response.Header, server.Style, $"lease {GoText.Hex16(lease)} revoked"));
         }
         catch (EtcdException e)

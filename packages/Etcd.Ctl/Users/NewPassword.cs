@@ -16,6 +16,8 @@ internal static class NewPassword
         if (password.Length == 0)
             throw Refusals.BadArguments("empty password");
 
-        return Prompt.AskSecret(terminal, $"Type password of {user} again for confirmation: ") == password ? password : throw Refusals.BadArguments("given passwords are different");
+        return Prompt.AskSecret(terminal, $"Type password of {user} again for confirmation: ") == password
+            ? password
+            : throw Refusals.BadArguments("given passwords are different");
     }
 }

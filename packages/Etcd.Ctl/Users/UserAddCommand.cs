@@ -24,7 +24,8 @@ internal sealed class UserAddCommand : ClientCommand
     {
         string argument = call.RequireArguments(1, "user add command requires user name as its argument")[0];
         (string user, string password) = call.Get(_noPassword) ? (argument, "") : Read(call, argument);
-        var request = new AuthUserAddRequest { Name = user, Password = password, Options = new UserAddOptions { NoPassword = call.Get(_noPassword) } };
+        var request =
+            new AuthUserAddRequest { Name = user, Password = password, Options = new UserAddOptions { NoPassword = call.Get(_noPassword) } };
         await using var server = ServerConnection.Open(call);
         AuthUserAddResponse response = await server.Auth.UserAddAsync(request, cancellationToken: cancellation);
         server.Print(HeaderOutput.Answer(response, response.Header, server.Style, $"User {user} created"));

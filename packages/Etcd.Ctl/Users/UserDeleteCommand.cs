@@ -12,7 +12,8 @@ internal sealed class UserDeleteCommand() : ClientCommand("delete <user name>", 
     {
         string user = call.RequireArguments(1, "user delete command requires user name as its argument")[0];
         await using var server = ServerConnection.Open(call);
-        AuthUserDeleteResponse response = await server.Auth.UserDeleteAsync(new AuthUserDeleteRequest { Name = user }, cancellationToken: cancellation);
+        AuthUserDeleteResponse response =
+            await server.Auth.UserDeleteAsync(new AuthUserDeleteRequest { Name = user }, cancellationToken: cancellation);
         server.Print(HeaderOutput.Answer(response, response.Header, server.Style, $"User {user} deleted"));
     }
 }

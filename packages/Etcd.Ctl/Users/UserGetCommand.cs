@@ -34,7 +34,8 @@ internal sealed class UserGetCommand : ClientCommand
         foreach (string role in roles)
         {
             output.WriteLine();
-            server.Print(RoleOutput.Answer(role, await server.Auth.RoleGetAsync(new AuthRoleGetRequest { Role = role }, cancellationToken: cancellation), server.Style));
+            server.Print(RoleOutput.Answer(
+                role, await server.Auth.RoleGetAsync(new AuthRoleGetRequest { Role = role }, cancellationToken: cancellation), server.Style));
         }
     }
 

@@ -7,7 +7,8 @@ using Etcd.Server.Tls;
 namespace Etcd.Ctl.Utility;
 
 /// <summary><c>make-ca</c>: a CA for the server's --issuing-ca. etcd's own etcdctl has no such command.</summary>
-internal sealed class MakeCaCommand() : ConsoleCommand("make-ca", "Prints a new CA from which members issue their certificates", CommandGroups.Utility)
+internal sealed class MakeCaCommand()
+    : ConsoleCommand("make-ca", "Prints a new CA from which members issue their certificates", CommandGroups.Utility)
 {
     private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
 
@@ -37,6 +38,7 @@ internal sealed class MakeCaCommand() : ConsoleCommand("make-ca", "Prints a new 
         Print("ETCDCTL_CACERT_DATA", authority.ExportCertificatePem());
         return Task.CompletedTask;
 
-        void Print(string variable, string pem) => call.Terminal.Output.WriteLine($"{variable}={Convert.ToBase64String(Encoding.ASCII.GetBytes(pem + "\n"))}");
+        void Print(string variable, string pem) =>
+            call.Terminal.Output.WriteLine($"{variable}={Convert.ToBase64String(Encoding.ASCII.GetBytes(pem + "\n"))}");
     }
 }

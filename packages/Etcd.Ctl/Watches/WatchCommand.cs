@@ -5,7 +5,9 @@ using Etcd.Ctl.Connection;
 
 namespace Etcd.Ctl.Watches;
 
-/// <summary><c>watch KEY [RANGE_END] [-- PROGRAM]</c>: shows each change of keys, or runs a program for it. With -i, it reads what to watch from stdin.</summary>
+/// <summary>
+/// <c>watch KEY [RANGE_END] [-- PROGRAM]</c>: shows each change of keys, or runs a program for it. With -i, it reads what to watch from stdin.
+/// </summary>
 internal sealed class WatchCommand : ClientCommand
 {
     private readonly Flag<bool> _interactive = Flag.Switch("interactive", "read 'watch <key>' and 'progress' commands from stdin", 'i');

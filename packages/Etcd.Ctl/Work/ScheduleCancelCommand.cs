@@ -54,7 +54,8 @@ internal sealed class ScheduleCancelCommand : WorkCommand
     {
         if (text == AllRuns)
             return null;
-        return DateTimeOffset.TryParseExact(text, TimeText.Format, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
+        return DateTimeOffset.TryParseExact(
+            text, TimeText.Format, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
             ? time
             : throw Refusals.BadArguments("--occurrence must be a time such as 2030-01-01T03:00:00Z");
     }

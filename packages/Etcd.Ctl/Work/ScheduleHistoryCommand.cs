@@ -7,7 +7,8 @@ using Etcd.Ctl.Keys;
 namespace Etcd.Ctl.Work;
 
 /// <summary><c>schedule history NAME</c>.</summary>
-internal sealed class ScheduleHistoryCommand() : WorkCommand("history <name>", "Shows a schedule's latest runs and skips, newest first", needsName: true)
+internal sealed class ScheduleHistoryCommand()
+    : WorkCommand("history <name>", "Shows a schedule's latest runs and skips, newest first", needsName: true)
 {
     protected override async Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation)
     {

@@ -8,7 +8,8 @@ using static Etcd.Ctl.Work.RunOutput;
 namespace Etcd.Ctl.Work;
 
 /// <summary><c>schedule list [NAME]</c>. Times are in UTC.</summary>
-internal sealed class ScheduleListCommand() : WorkCommand("list [name]", "Shows the last run, its result and the next run of schedules", needsName: false)
+internal sealed class ScheduleListCommand()
+    : WorkCommand("list [name]", "Shows the last run, its result and the next run of schedules", needsName: false)
 {
     private static readonly string[] Columns =
         ["Name", "Schedule", "Last Run", "Running", "Last Skipped", "Next Run", "Instances", "Problem", "Last Success", "Clash"];

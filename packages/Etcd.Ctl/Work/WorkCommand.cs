@@ -14,7 +14,8 @@ internal abstract class WorkCommand(string usage, string summary, bool needsName
     public static IEnumerable<ConsoleCommand> All =>
     [
         new ParentCommand(
-            "schedule <subcommand>", "Shows and controls scheduled jobs", CommandGroups.Concurrency, new ScheduleListCommand(), new ScheduleHistoryCommand(),
+            "schedule <subcommand>", "Shows and controls scheduled jobs",
+            CommandGroups.Concurrency, new ScheduleListCommand(), new ScheduleHistoryCommand(),
             new ScheduleTriggerCommand(), new SchedulePauseCommand(), new ScheduleResumeCommand(), new ScheduleCancelCommand())
         {
             RejectsUnknownCommands = true,

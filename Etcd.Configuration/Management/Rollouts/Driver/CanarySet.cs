@@ -64,7 +64,8 @@ internal sealed class CanarySet
 
     /// <summary>Chooses only controls, for a rollout whose canaries are yet to start.</summary>
     public void ChooseControls(IEnumerable<FleetInstance> participants) =>
-        Controls = [.. participants.GroupBy(static i => i.Service).SelectMany(static service => service.Take(ControlsMax)).SelectMany(static i => i.Providers)];
+        Controls = [.. participants.GroupBy(static i => i.Service)
+            .SelectMany(static service => service.Take(ControlsMax)).SelectMany(static i => i.Providers)];
 
     /// <summary>Reads the canaries' reports, and returns the instances that were scaled in.</summary>
     /// <exception cref="RolloutFailedException">A canary is gone for another reason.</exception>

@@ -61,9 +61,10 @@ internal sealed partial class CheckSession(
             _verdicts[(report.Service, part.Provider)] = VerdictOnOffer(part);
 
         var blank = new RolloutReport(part.Provider) { Process = part.Process };
-        return _verdicts.TryGetValue((report.Service, part.Provider), out CheckVerdict? verdict)
-            ? blank with { Id = verdict.Id, State = verdict.Refusal is null ? CandidateState.Valid : CandidateState.Refused, Reason = verdict.Refusal }
-            : blank with { Obstacle = part.Obstacle ?? (NeedsOffer(report) ? FindOfferObstacle(report, part, waited) : null) };
+        if (!_verdicts.TryGetValue((report.Service, part.Provider), out CheckVerdict? verdict))
+            return blank with { Obstacle = part.Obstacle ?? (NeedsOffer(report) ? FindOfferObstacle(report, part, waited) : null) };
+        CandidateState state = verdict.Refusal is null ? CandidateState.Valid : CandidateState.Refused;
+        return blank with { Id = verdict.Id, State = state, Reason = verdict.Refusal };
     }
 
     private async Task RequestAsync(string[] scopes, CancellationToken cancellation)
@@ -85,7 +86,8 @@ internal sealed partial class CheckSession(
         {
             await RequestAsync(scopes, cancellation).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is EtcdConfigurationException || (e is EtcdException failure && SettingsWriter.LimitExceededBy(failure) is not null))
+        catch (Exception e)
+            when (e is EtcdConfigurationException || (e is EtcdException failure && SettingsWriter.LimitExceededBy(failure) is not null))
         {
             // Any service can claim such a scope, so a refusal must not fail the check. The driver warns about those
             // instances instead.

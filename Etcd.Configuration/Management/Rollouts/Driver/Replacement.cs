@@ -81,7 +81,8 @@ internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllSer
                 _unready.Remove(service.Key);
 
             // A tool has no build.
-            if (ready.Length >= _countsBefore.GetValueOrDefault(service.Key) || service.Except(ready).FirstOrDefault(static i => i.Build is not null) is not { } unready)
+            FleetInstance? unready = service.Except(ready).FirstOrDefault(static i => i.Build is not null);
+            if (unready is null || ready.Length >= _countsBefore.GetValueOrDefault(service.Key))
                 continue;
 
             // A scale-in may stop one instance during its start. A health check that fails, or a second attempt, is a failure.
@@ -113,7 +114,8 @@ internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllSer
         if (lost is not null)
         {
             throw new RolloutFailedException(
-                $"{lost.Instance} started with the candidate, and has stopped reporting. It has crashed, hangs or is cut off.", EtcdSettingsFailure.Unhealthy);
+                $"{lost.Instance} started with the candidate, and has stopped reporting. It has crashed, hangs or is cut off.",
+                EtcdSettingsFailure.Unhealthy);
         }
     }
 

@@ -9,7 +9,8 @@ internal sealed partial class RolloutDriver
     public async Task<EtcdRolloutProgress> RunCheckAsync(EtcdSettingsPlan plan, string author, CancellationToken cancellation)
     {
         _plan = plan.Narrow(await FolderSnapshot.ReadAsync(client.Kv, _prefix, 0, cancellation).ConfigureAwait(false));
-        _progress = _progress with { Id = RolloutKeys.CheckIdPrefix + _progress.Id, Author = author, Keys = [.. _plan.Changes.Select(static c => c.Key)] };
+        _progress =
+            _progress with { Id = RolloutKeys.CheckIdPrefix + _progress.Id, Author = author, Keys = [.. _plan.Changes.Select(static c => c.Key)] };
         IReadOnlyList<EtcdInstanceReport> reports = await store.ReadClaimsAsync(cancellation).ConfigureAwait(false);
         if (_plan.Changes.Count == 0)
             return End(await JudgeStoredAsync(_plan.Basis, store.Counted(reports), cancellation).ConfigureAwait(false));
@@ -23,7 +24,8 @@ internal sealed partial class RolloutDriver
             var candidate = new Candidate(_progress.Id, "", CandidateChanges()) { Interval = options.Interval, Patience = options.Patience };
             try
             {
-                await CollectVerdictsAsync(new(client.Kv, lease.LeaseId, candidate, ScopesOf, options.CheckTimeout), reports, linked.Token).ConfigureAwait(false);
+                await CollectVerdictsAsync(
+                    new(client.Kv, lease.LeaseId, candidate, ScopesOf, options.CheckTimeout), reports, linked.Token).ConfigureAwait(false);
                 return End(_progress with { Phase = EtcdRolloutPhase.Checked });
             }
             catch (Exception e) when (e is RolloutFailedException or EtcdSettingsConflictException or EtcdException or OperationCanceledException)
@@ -43,7 +45,8 @@ internal sealed partial class RolloutDriver
             long start = clock.GetTimestamp();
             try
             {
-                await check.AskAsync(reports.Where(report => _progress.Keys.Any(report.Reads)), UnprovenScopes, waited, cancellation).ConfigureAwait(false);
+                await check.AskAsync(reports.Where(report => _progress.Keys.Any(report.Reads)), UnprovenScopes, waited, cancellation)
+                    .ConfigureAwait(false);
                 await Task.Delay(options.Interval / 3, clock, cancellation).ConfigureAwait(false);
                 reports = await store.ReadClaimsAsync(cancellation).ConfigureAwait(false);
                 _plan.ChangesFor(await FolderSnapshot.ReadAsync(client.Kv, _prefix, 0, cancellation).ConfigureAwait(false));

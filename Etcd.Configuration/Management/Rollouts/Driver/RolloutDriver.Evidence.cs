@@ -27,7 +27,10 @@ internal sealed partial class RolloutDriver
             if (judge.LacksCalls)
                 AddEvent($"Warning: {service} got no calls in stage {stage}, so only its health checks and logs count.");
             else if (judge.CallCounts.FailureRate >= 0.5)
-                AddEvent($"Warning: {judge.CallCounts} calls of {service} failed in stage {stage}. That is expected, or not significantly worse than before.");
+            {
+                AddEvent($"Warning: {judge.CallCounts} calls of {service} failed in stage {stage}. "
+                    + "That is expected, or not significantly worse than before.");
+            }
             if (judge.LacksReference)
                 AddEvent($"Warning: {service} had too few requests without the candidate to compare latency, 4xx and redirects.");
         }
@@ -52,7 +55,8 @@ internal sealed partial class RolloutDriver
         string[] work = [.. UntriedChanges.Work(Witnesses)];
         if (work.Length > 0)
             AddEvent($"Warning: no canary has run {string.Join(", ", work)}.");
-        foreach (IGrouping<string, FleetInstance> service in Witnesses.Where(static i => i.Role == EtcdRolloutRole.Canary).GroupBy(static i => i.Service))
+        IEnumerable<FleetInstance> canaries = Witnesses.Where(static i => i.Role == EtcdRolloutRole.Canary);
+        foreach (IGrouping<string, FleetInstance> service in canaries.GroupBy(static i => i.Service))
             WarnOfUnjudged(service.Key, [.. service.Select(static i => i.Health!)]);
     }
 
@@ -82,7 +86,8 @@ internal sealed partial class RolloutDriver
         string advice = _progress.IsByRestart ? "Leave it out of the change"
             : untried.Any(static key => key.Effect == EtcdSettingEffect.NeedsRestart) ? "Roll it out by restart"
             : "Check its name, and send calls that use it. Otherwise roll it out by restart";
-        throw new RolloutFailedException($"No canary has tried {ListKeys(untried)}. {advice}, or allow untried changes.", EtcdSettingsFailure.Untried);
+        throw new RolloutFailedException(
+            $"No canary has tried {ListKeys(untried)}. {advice}, or allow untried changes.", EtcdSettingsFailure.Untried);
     }
 
     private static string ListKeys(UntriedKey[] keys) => ListNames(keys, UntriedShown);

@@ -58,7 +58,8 @@ internal sealed partial class RolloutDriver
 
                 // Deploying a version again seldom replaces anything, and a pipeline can roll it back only once this command has ended.
                 bool isFutile = hasExited && _replacement!.HasNewVersion;
-                if (failure is not null || isFutile || cancellation.IsCancellationRequested || clock.GetElapsedTime(advancedAt) > options.RestartTimeout)
+                bool hasStalled = clock.GetElapsedTime(advancedAt) > options.RestartTimeout;
+                if (failure is not null || isFutile || cancellation.IsCancellationRequested || hasStalled)
                     break;
             }
 

@@ -50,7 +50,8 @@ internal sealed partial class RolloutDriver
     }
 
     /// <summary>Returns once the new instances have replaced all old ones, and have stayed healthy for the bake time.</summary>
-    private async Task<Dictionary<string, StageJudge>> ReplaceAndBakeAsync(FleetInstance[] predecessors, RestartRun restart, CancellationToken cancellation)
+    private async Task<Dictionary<string, StageJudge>> ReplaceAndBakeAsync(
+        FleetInstance[] predecessors, RestartRun restart, CancellationToken cancellation)
     {
         Replacement replacement = _replacement = new(predecessors, needsAllServices: !options.AllowsUntried);
         Dictionary<string, StageJudge> judges = [];
@@ -73,7 +74,8 @@ internal sealed partial class RolloutDriver
             if (bake is null && DescribeWait(replacement, restart) is null)
             {
                 (bake, baking) = (BeginBake(), [.. replacement.New.Where(i => replacement.IsDeployed(i.Service))]);
-                AddEvent($"The bake begins, with {CountInstances(replacement.New.Length)} that started with the candidate: {ListNames(replacement.New)}.");
+                AddEvent(
+                    $"The bake begins, with {CountInstances(replacement.New.Length)} that started with the candidate: {ListNames(replacement.New)}.");
             }
 
             bool isOver = bake?.IsOver(IsPromoted(1), replacement.Samples) == true;
@@ -106,7 +108,10 @@ internal sealed partial class RolloutDriver
         if (replacement.Old.Length > 0)
             return $"{ListNames(replacement.Old)} to be replaced";
         if (replacement.MissingServices.Any() || replacement.New.Length == 0)
-            return $"an instance{(replacement.MissingServices.Any() ? $" of {ListNames(replacement.MissingServices)}" : "")} to start with the candidate";
+        {
+            return $"an instance{(replacement.MissingServices.Any() ? $" of {ListNames(replacement.MissingServices)}" : "")} "
+                + "to start with the candidate";
+        }
         return restart.IsRunning || restart.Failure is not null ? "the program to exit" : null;
     }
 
@@ -163,7 +168,8 @@ internal sealed partial class RolloutDriver
         for (long advancedAt = clock.GetTimestamp(); ;)
         {
             await Task.Delay(options.Interval, clock, cancellation).ConfigureAwait(false);
-            string[] left = [.. (await store.GetInstancesAsync(cancellation).ConfigureAwait(false)).Where(static r => r.AbandonedRolloutId is not null).Select(NameOf)];
+            string[] left = [.. (await store.GetInstancesAsync(cancellation).ConfigureAwait(false))
+                .Where(static r => r.AbandonedRolloutId is not null).Select(NameOf)];
             if (left.Length == 0)
                 return null;
             if (left.Length < fewest)
@@ -174,7 +180,10 @@ internal sealed partial class RolloutDriver
             }
 
             if (clock.GetElapsedTime(advancedAt) > options.RestartTimeout)
-                return RolloutRecords.Aborted(_progress, $"{ListNames(left)} started with an aborted candidate, and must still be restarted.", EtcdSettingsFailure.Timeout);
+            {
+                return RolloutRecords.Aborted(
+                    _progress, $"{ListNames(left)} started with an aborted candidate, and must still be restarted.", EtcdSettingsFailure.Timeout);
+            }
         }
     }
 }

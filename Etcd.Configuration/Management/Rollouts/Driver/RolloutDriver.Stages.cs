@@ -43,14 +43,20 @@ internal sealed partial class RolloutDriver
         }
 
         if (options.CallsMin > 0 && _canaries.Count == 0)
-            throw new RolloutFailedException($"No instance has run the candidate, and {options.CallsMin} calls are required.", EtcdSettingsFailure.Inconclusive);
+        {
+            throw new RolloutFailedException(
+                $"No instance has run the candidate, and {options.CallsMin} calls are required.", EtcdSettingsFailure.Inconclusive);
+        }
     }
 
     private void RequireNoOtherRollout()
     {
         FleetInstance[] busy = [.. _fleet.Where(static i => i is { Role: EtcdRolloutRole.Pending, IsInAnotherRollout: true })];
         if (busy.Length > 0)
-            throw new RolloutFailedException($"Another rollout is in progress on {ListNames(busy)}. An instance takes part in one at a time.", EtcdSettingsFailure.Busy);
+        {
+            throw new RolloutFailedException(
+                $"Another rollout is in progress on {ListNames(busy)}. An instance takes part in one at a time.", EtcdSettingsFailure.Busy);
+        }
     }
 
     private async Task CheckAsync(CancellationToken cancellation)
@@ -187,7 +193,8 @@ internal sealed partial class RolloutDriver
             // An instance that has started since may read another layer.
             bool isNew = _published.Candidate != Template() || Scopes.Except(_session.Scopes).Any();
             bool hasProgressed = _published.Progress?.Events != _progress.Events
-                || (_published.Progress.BakesUntil, _published.Progress.Doubt, _published.Progress.WaitsFor) != (_progress.BakesUntil, _progress.Doubt, _progress.WaitsFor);
+                || (_published.Progress.BakesUntil, _published.Progress.Doubt, _published.Progress.WaitsFor)
+                    != (_progress.BakesUntil, _progress.Doubt, _progress.WaitsFor);
             if (isNew || hasProgressed)
             {
                 ReportProgress();

@@ -42,7 +42,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     {
         await store.RequireNoManualEditsAsync(plan, cancellation).ConfigureAwait(false);
         // New instances may have other private keys than the running ones, and prove by starting that they can open the values.
-        SealedReview review = await store.ReviewAsync(options.Restart is null ? plan : plan.Waive(EtcdSettingsWaivers.Check), cancellation).ConfigureAwait(false);
+        SealedReview review =
+            await store.ReviewAsync(options.Restart is null ? plan : plan.Waive(EtcdSettingsWaivers.Check), cancellation).ConfigureAwait(false);
         if (plan.Changes.Count > 0)
             await EndSupersededAsync(plan, author, cancellation).ConfigureAwait(false);
         (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(client.Kv, _prefix, cancellation).ConfigureAwait(false);
@@ -58,11 +59,13 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         if (_plan.Changes.Count == 0)
         {
             // Going back to the stored settings needs no stages.
-            foreach (string warning in (await store.ApplyAsync(plan, author, comment, cancellation).ConfigureAwait(false)).Warnings.Except(plan.Warnings))
+            EtcdSettingsResult applied = await store.ApplyAsync(plan, author, comment, cancellation).ConfigureAwait(false);
+            foreach (string warning in applied.Warnings.Except(plan.Warnings))
                 AddEvent($"Warning: {warning}");
             if (_progress.IsByRestart && await RestartUnchangedAsync(cancellation).ConfigureAwait(false) is { } failed)
                 return End(failed);
-            return End(await JudgeStoredAsync(now, store.Counted(await store.ReadClaimsAsync(cancellation).ConfigureAwait(false)), cancellation).ConfigureAwait(false));
+            return End(await JudgeStoredAsync(
+                now, store.Counted(await store.ReadClaimsAsync(cancellation).ConfigureAwait(false)), cancellation).ConfigureAwait(false));
         }
 
         if ((await store.GetRunningRolloutsAsync(cancellation).ConfigureAwait(false)).Any(plan.Ends))
@@ -126,7 +129,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             AddEvent($"Warning: no instance{store.Reports.OfServices} reports that it reads '{_prefix}', so nothing was checked.");
         if (store.Reports.CoverageWarning is { } gap)
             AddEvent(gap);
-        foreach (IGrouping<long, EtcdInstanceReport> group in reports.Where(static r => r.RejectedRevision is not null).GroupBy(static r => r.RejectedRevision!.Value))
+        IEnumerable<EtcdInstanceReport> withRejection = reports.Where(static r => r.RejectedRevision is not null);
+        foreach (IGrouping<long, EtcdInstanceReport> group in withRejection.GroupBy(static r => r.RejectedRevision!.Value))
         {
             // A report may be older than the fix.
             string[] changed = [.. await store.KeysChangedAsync(group.Key, stored, cancellation).ConfigureAwait(false)];
@@ -192,7 +196,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
 
     private async Task OpenAsync(HistorySnapshot history, CancellationToken cancellation)
     {
-        var record = new EtcdSettingsHistoryEntry(0, clock.GetUtcNow(), _progress.Author, _progress.Comment, [.. _plan.Changes.Select(HistorySnapshot.Shorten)])
+        var record = new EtcdSettingsHistoryEntry(
+            0, clock.GetUtcNow(), _progress.Author, _progress.Comment, [.. _plan.Changes.Select(HistorySnapshot.Shorten)])
         {
             RolloutId = _progress.Id,
         };

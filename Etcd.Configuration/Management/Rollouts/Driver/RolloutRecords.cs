@@ -64,7 +64,8 @@ internal static class RolloutRecords
     /// Aborts a rollout in one transaction, after which it cannot be committed. This works without its driver.
     /// </summary>
     /// <returns>False if it had already ended.</returns>
-    public static async Task<bool> AbortAsync(IEtcdKv kv, string prefix, string id, string reason, EtcdSettingsFailure failure, CancellationToken cancellation)
+    public static async Task<bool> AbortAsync(
+        IEtcdKv kv, string prefix, string id, string reason, EtcdSettingsFailure failure, CancellationToken cancellation)
     {
         bool mayWrite = true;
         while (await ReadStatusAsync(kv, prefix, cancellation).ConfigureAwait(false) is var (item, status) && status.Progress.Id == id)

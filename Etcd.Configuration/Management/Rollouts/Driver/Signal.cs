@@ -21,11 +21,12 @@ internal sealed record Signal(string Title, string Effect, Func<RolloutReport, S
         ShareOfRequests(SignalNames.Redirected, "were redirected", SignalNames.Redirected),
         // The baseline uses half the limit, so that a latency just below a limit does not count when it barely crosses
         // it.
-        .. SignalNames.SlowerThan.Skip(1).Zip(SignalNames.SlowerThan, static (limit, half) => ShareOfRequests(Latency, $"took over {limit.Name}", limit.Name) with
-        {
-            ReadReference = Share(half.Name),
-            NeedsBaseline = limit != SignalNames.SlowerThan[^1],
-        }).Reverse(),
+        .. SignalNames.SlowerThan.Skip(1)
+            .Zip(SignalNames.SlowerThan, static (limit, half) => ShareOfRequests(Latency, $"took over {limit.Name}", limit.Name) with
+            {
+                ReadReference = Share(half.Name),
+                NeedsBaseline = limit != SignalNames.SlowerThan[^1],
+            }).Reverse(),
         new("Outgoing requests", SignalNames.Outgoing, Detail(SignalNames.Outgoing)) { IsError = false },
 
         // A load balancer's TCP probes fail every TLS handshake.
@@ -57,7 +58,8 @@ internal sealed record Signal(string Title, string Effect, Func<RolloutReport, S
     public static IEnumerable<Signal> Of(IReadOnlyList<RolloutReport> reports) =>
     [
         .. reports.SelectMany(static r => r.Signals.Keys).Distinct().Order(StringComparer.Ordinal).Select(static name =>
-            new Signal(name, name switch { SignalNames.Http => Errors, SignalNames.SlowHttp => Latency, _ => name }, r => r.Signals.GetValueOrDefault(name))
+            new Signal(
+                name, name switch { SignalNames.Http => Errors, SignalNames.SlowHttp => Latency, _ => name }, r => r.Signals.GetValueOrDefault(name))
             {
                 IsTraffic = name != SignalNames.SlowHttp,
             }),
@@ -66,7 +68,8 @@ internal sealed record Signal(string Title, string Effect, Func<RolloutReport, S
         .. Secondary,
     ];
 
-    private static Signal ShareOfRequests(string effect, string verb, string name) => new(SignalNames.Http, effect, Share(name)) { Verb = verb, IsError = false };
+    private static Signal ShareOfRequests(string effect, string verb, string name) =>
+        new(SignalNames.Http, effect, Share(name)) { Verb = verb, IsError = false };
 
     private static Func<RolloutReport, SignalReport> Detail(string name) => report => report.Details?.GetValueOrDefault(name) ?? default;
 

@@ -18,7 +18,9 @@ internal sealed partial class StageJudge
 
     // An instance lists only its suspects. Each of the others is assumed to have had as many calls, and no bad one.
     private static CallCounts Extrapolate(SuspectRoute[] suspects, int instances) =>
-        suspects.Length == 0 ? default : new(suspects.Sum(static s => s.Calls.Total) * instances / suspects.Length, suspects.Sum(static s => s.Calls.Failed));
+        suspects.Length == 0
+            ? default
+            : new(suspects.Sum(static s => s.Calls.Total) * instances / suspects.Length, suspects.Sum(static s => s.Calls.Failed));
 
     private static ILookup<(string Route, string Effect), SuspectRoute> SuspectsOf(FleetInstance[] instances) =>
         instances.SelectMany(static i => i.Health!.SuspectRoutes ?? []).OfType<SuspectRoute>().ToLookup(static s => (s.Route, s.Effect));

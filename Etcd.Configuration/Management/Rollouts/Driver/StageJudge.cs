@@ -94,7 +94,8 @@ internal sealed partial class StageJudge(
     /// <summary>Returns the current doubts. Those that are attributed to the candidate come first.</summary>
     private Doubt[] FindDoubts(TimeSpan now, FleetInstance[] controls)
     {
-        Doubt?[] doubts = [JudgeHealthChecks(controls), .. JudgeTrends(controls), .. JudgeSymptoms(controls), .. JudgeRoutes(now, controls), JudgeCallCount()];
+        Doubt?[] doubts =
+            [JudgeHealthChecks(controls), .. JudgeTrends(controls), .. JudgeSymptoms(controls), .. JudgeRoutes(now, controls), JudgeCallCount()];
         return [.. doubts.OfType<Doubt>().OrderBy(static doubt => !doubt.IsAttributed)];
     }
 
@@ -104,7 +105,8 @@ internal sealed partial class StageJudge(
             return new Doubt($"The canaries of {service} have had {CallCounts.Total} calls, and {options.CallsMin} are required.");
         if (!HasBaked || !LacksCalls || options.AllowsUntried)
             return null;
-        string unseen = string.Concat(_canaries.SelectMany(static i => i.Health!.Unseen ?? []).Distinct().Select(static signal => $" Not seen: {signal}."));
+        string unseen =
+            string.Concat(_canaries.SelectMany(static i => i.Health!.Unseen ?? []).Distinct().Select(static signal => $" Not seen: {signal}."));
         return new Doubt($"The canaries of {service} have had no calls.{unseen}") { IsUntried = true };
     }
 

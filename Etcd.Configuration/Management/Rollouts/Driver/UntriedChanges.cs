@@ -17,7 +17,8 @@ internal static class UntriedChanges
         foreach (string key in keys)
         {
             (string Service, EtcdSettingEffect Effect)[] services =
-                [.. participants.Where(i => i.Reads(key)).GroupBy(static i => i.Service).Select(service => (service.Key, EffectIn([.. service], key)))];
+                [.. participants.Where(i => i.Reads(key)).GroupBy(static i => i.Service)
+                    .Select(service => (service.Key, EffectIn([.. service], key)))];
             // A key of a shared layer need not mean anything to every service.
             bool isTried = services.Any(static s => s.Effect == EtcdSettingEffect.InEffect);
             string[] reasons = [.. services.Select(s => s.Effect switch
@@ -50,7 +51,8 @@ internal static class UntriedChanges
     private static EtcdSettingEffect EffectIn(FleetInstance[] service, string key)
     {
         EtcdSettingEffect[] seen = [.. service.Where(static i => i.Role == EtcdRolloutRole.Canary).Select(i => i.EffectOf(key))];
-        EtcdSettingEffect[] ranked = [EtcdSettingEffect.NeedsRestart, EtcdSettingEffect.InEffect, EtcdSettingEffect.Unknown, EtcdSettingEffect.NotRead];
+        EtcdSettingEffect[] ranked =
+            [EtcdSettingEffect.NeedsRestart, EtcdSettingEffect.InEffect, EtcdSettingEffect.Unknown, EtcdSettingEffect.NotRead];
         // The commit also reaches instances that override fewer keys than the canaries do. A service whose values stay
         // the same has nothing to try.
         return ranked.Where(effect => seen.Contains(effect)).DefaultIfEmpty(

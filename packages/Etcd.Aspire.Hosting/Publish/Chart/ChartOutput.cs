@@ -119,10 +119,15 @@ internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease rele
     private void ForgetLocalServices(IDistributedApplicationBuilder builder)
     {
         if (cluster.Users.Find(static user => user.Connections.DistinctBy(static c => c.Service.IsExcludedFromPublish()).Count() > 1) is { } shared)
-            throw Refusal($"The user '{shared.UserName}' also has the grants of a service that is not published. Give that service a user of its own.");
+        {
+            throw Refusal(
+                $"The user '{shared.UserName}' also has the grants of a service that is not published. Give that service a user of its own.");
+        }
 
         string[] local = [.. builder.Resources.Where(static resource => resource.IsExcludedFromPublish()).Select(static resource => resource.Name)];
-        foreach (IResource key in cluster.Sealed.Where(settings => local.Contains(settings.Service)).Select(static s => s.KeyParameter).OfType<IResource>())
+        IEnumerable<IResource> localKeys =
+            cluster.Sealed.Where(settings => local.Contains(settings.Service)).Select(static s => s.KeyParameter).OfType<IResource>();
+        foreach (IResource key in localKeys)
             builder.Resources.Remove(key);
 
         cluster.Sealed.RemoveAll(settings => local.Contains(settings.Service));
@@ -136,7 +141,8 @@ internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease rele
         _ when cluster.Members.Count % 2 == 0 => "The chart runs 1, 3, 5 or 7 members. Change WithMembers.",
         _ when cluster.HasAnnotationOfType<ConnectionStringRedirectAnnotation>() =>
             "A redirected connection string would give all services the same credentials. Remove it: the chart gives each its own.",
-        _ when builder.Resources.FirstOrDefault(r => !r.IsExcludedFromPublish() && (r.RefersTo(cluster) || cluster.Members.Any(r.RefersTo))) is { } service =>
+        _ when builder.Resources.FirstOrDefault(r => !r.IsExcludedFromPublish() && (r.RefersTo(cluster) || cluster.Members.Any(r.RefersTo)))
+            is { } service =>
             $"The chart gives no service root's password or a member's address. Connect '{service.Name}' with WithEtcdService or WithEtcdUser.",
         _ when cluster.Users.Select(static user => user.UserName).Concat(cluster.PublishedSignOn?.Users ?? [])
             .FirstOrDefault(static name => !ChartRelease.DnsLabel.IsMatch(name)) is { } name =>

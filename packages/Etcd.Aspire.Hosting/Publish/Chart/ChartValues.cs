@@ -12,7 +12,8 @@ internal sealed class ChartValues(ChartOutput output)
     // The chart has no value for "forever". This is the most that the server accepts.
     private const int RetentionDaysMax = 36_500;
 
-    private static readonly string[] s_variablesWithFlags = ["ETCD_QUOTA_BACKEND_BYTES", "ETCD_AUTO_COMPACTION_MODE", "ETCD_AUTO_COMPACTION_RETENTION"];
+    private static readonly string[] s_variablesWithFlags =
+        ["ETCD_QUOTA_BACKEND_BYTES", "ETCD_AUTO_COMPACTION_MODE", "ETCD_AUTO_COMPACTION_RETENTION"];
 
     private readonly EtcdClusterResource _cluster = output.Cluster;
     private readonly ChartRelease _release = output.Release;
@@ -43,7 +44,8 @@ internal sealed class ChartValues(ChartOutput output)
             _release.Image,
             // The chart refuses to cut an installation off only with a value that nobody has stated.
             Tls = _cluster.IsPublishedWithoutTls ? new { Client = new { Auto = false } }
-                : _cluster.PublishedTls is { } tls ? new { Client = new { Auto = true, Plaintext = $"{tls.Plaintext}".ToLowerInvariant() } } : (object?)null,
+                : _cluster.PublishedTls is { } tls ? new { Client = new { Auto = true, Plaintext = $"{tls.Plaintext}".ToLowerInvariant() } }
+                : (object?)null,
             NetworkPolicy = new { Enabled = true },
             AutoCompaction = _cluster.AutoCompaction is var (mode, retention) ? new { mode, retention } : null,
             Archive = _cluster.Archive is { } archive ? Archive(archive, variables.Keys) : new { None = true },
@@ -105,9 +107,11 @@ internal sealed class ChartValues(ChartOutput output)
     {
         WriteBytes = limits.WriteBytes is { } bytes
             ? Exact(bytes, 999_999_999, ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10), ("MB", 1_000_000), ("B", 1)) is { } size
-                && Exact(limits.WritePeriod.Ticks, 9999, ("h", TimeSpan.TicksPerHour), ("m", TimeSpan.TicksPerMinute), ("s", TimeSpan.TicksPerSecond)) is { } period
+                && Exact(limits.WritePeriod.Ticks, 9999, ("h", TimeSpan.TicksPerHour), ("m", TimeSpan.TicksPerMinute), ("s", TimeSpan.TicksPerSecond))
+                    is { } period
                 ? $"{size}/{period}"
-                : throw output.Refusal($"The chart cannot express the write limit of '{user}'. Round it to megabytes, and its period to minutes or hours.")
+                : throw output.Refusal(
+                    $"The chart cannot express the write limit of '{user}'. Round it to megabytes, and its period to minutes or hours.")
             : null,
         Requests = limits.RequestsPerSecond is { } requests ? string.Create(CultureInfo.InvariantCulture, $"{requests}/1s") : null,
         limits.Watches,
@@ -153,7 +157,8 @@ internal sealed class ChartValues(ChartOutput output)
         {
             configMap = $"{_release.Name}-issuer-ca";
             var data = new Dictionary<string, string> { ["ca.crt"] = Encoding.UTF8.GetString(Convert.FromBase64String(ca["base64:".Length..])) };
-            output.Add("issuer-ca.yaml", ChartOutput.ToYaml(new { ApiVersion = "v1", Kind = "ConfigMap", Metadata = new { Name = configMap, _release.Namespace }, data }));
+            output.Add("issuer-ca.yaml",
+                ChartOutput.ToYaml(new { ApiVersion = "v1", Kind = "ConfigMap", Metadata = new { Name = configMap, _release.Namespace }, data }));
             output.Prerequisites.Add("the ConfigMap in issuer-ca.yaml.");
         }
 
@@ -162,7 +167,8 @@ internal sealed class ChartValues(ChartOutput output)
             Issuer = signOn.AccessTokenIssuer ?? signOn.Issuer,
             Audience = signOn.Audience ?? signOn.ClientId,
             signOn.NameClaim,
-            Rules = signOn.Groups.Select(static g => new { Claims = new Dictionary<string, string> { [g.Claim] = g.Value }, User = g.UserName.ToLowerInvariant() }),
+            Rules = signOn.Groups.Select(
+                static g => new { Claims = new Dictionary<string, string> { [g.Claim] = g.Value }, User = g.UserName.ToLowerInvariant() }),
         };
         return new { Kubernetes = new { _release.Audience }, Issuers = issuer is null ? null : new[] { issuer }, IssuerCaConfigMap = configMap };
     }
@@ -233,9 +239,15 @@ internal sealed class ChartValues(ChartOutput output)
         }
 
         if (all.Exists(one => !one.Arguments.SequenceEqual(all[0].Arguments) || !one.Variables.SequenceEqual(all[0].Variables)))
-            throw output.Refusal("The chart gives all members the same arguments and variables. Use plain text or parameters that are equal for all.");
+        {
+            throw output.Refusal(
+                "The chart gives all members the same arguments and variables. Use plain text or parameters that are equal for all.");
+        }
         if (others.Count > 0)
-            output.Warnings.Add($"The chart takes only arguments and variables from ConfigureMembers. Put this in your own values: {string.Join(", ", others)}.");
+        {
+            output.Warnings.Add(
+                $"The chart takes only arguments and variables from ConfigureMembers. Put this in your own values: {string.Join(", ", others)}.");
+        }
 
         // The chart takes each flag with its value as one argument.
         List<string> flags = [];

@@ -77,7 +77,8 @@ internal static partial class SeedScripts
             """.ReplaceLineEndings("\n"));
 
         string Calls(string function, string escapedQuote, string flags) => string.Join(
-            '\n', seeds.Keys.Select(prefix => $"{function} '{prefix.Replace("'", escapedQuote, StringComparison.Ordinal)}' '{FileOf(prefix)}'{flags}"));
+            '\n',
+            seeds.Keys.Select(prefix => $"{function} '{prefix.Replace("'", escapedQuote, StringComparison.Ordinal)}' '{FileOf(prefix)}'{flags}"));
     }
 
     /// <summary>Leaves out the layers of environments in which no service runs, and refuses other settings that no service may read.</summary>
@@ -90,11 +91,14 @@ internal static partial class SeedScripts
         foreach ((string name, string? value) in settings)
         {
             string key = prefix + name.Replace(':', '/');
-            if (!runsDevelopment && (key.Contains("@Development/", StringComparison.Ordinal) || services.Exists(s => IsIn(key, s.Keys.Layer("Development")[0]))))
+            bool IsForDevelopment() =>
+                key.Contains("@Development/", StringComparison.Ordinal) || services.Exists(s => IsIn(key, s.Keys.Layer("Development")[0]));
+            if (!runsDevelopment && IsForDevelopment())
                 continue;
 
             // Without any user, the installation's own values declare the readers.
-            string[] grants = [.. users.SelectMany(static user => user.Prefixes.Keys).Where(grant => key.StartsWith(grant, StringComparison.OrdinalIgnoreCase))];
+            string[] grants =
+                [.. users.SelectMany(static user => user.Prefixes.Keys).Where(grant => key.StartsWith(grant, StringComparison.OrdinalIgnoreCase))];
             if (users.Count == 0 || grants.Any(grant => IsIn(key, grant)))
                 used[name] = value;
             else if (grants is [var alike, ..])
@@ -129,7 +133,8 @@ internal static partial class SeedScripts
         bool IsUndeclared(string name) => !output.Cluster.PublishedInClear.Contains(name);
 
         static string Advice(string name) =>
-            $"Seal it with 'etcdctl config seal', or move it to a file that only a local run seeds. If it is no secret, call PublishInClear(\"{name}\").";
+            "Seal it with 'etcdctl config seal', or move it to a file that only a local run seeds. "
+                + $"If it is no secret, call PublishInClear(\"{name}\").";
     }
 
     private static string FileOf(string prefix) => $"settings/{NotInFileName.Replace(prefix[..^1], ".")}.yaml";
@@ -145,7 +150,8 @@ internal static partial class SeedScripts
                select service.Keys.Layer($"{service.Keys.SettingsName}@{environment}")[0],
             settings.Prefix,
         ];
-        string[] missing = [.. settings.Names.Where(name => !layers.Any(layer => EtcdSealingKey.IsSealed(seeds.GetValueOrDefault(layer)?.GetValueOrDefault(name))))];
+        string[] missing =
+            [.. settings.Names.Where(name => !layers.Any(layer => EtcdSealingKey.IsSealed(seeds.GetValueOrDefault(layer)?.GetValueOrDefault(name))))];
         if (missing.Length > 0)
         {
             output.Warnings.Add($"'{settings.Service}' will lack {string.Join(", ", missing)}, because parameters are sealed only in a local run. "

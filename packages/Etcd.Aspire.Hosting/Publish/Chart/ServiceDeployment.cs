@@ -16,7 +16,8 @@ internal sealed record ServiceAccount(string Namespace, string Name, bool Exists
         IEnumerable<ServiceAccount> accounts =
             from connection in user.Connections
             let given = ServiceDeployment.Of(connection.Service)
-            select new ServiceAccount(given?.Namespace ?? output.Release.ServiceNamespace, given?.Account ?? user.UserName, given?.Account is not null);
+            select new ServiceAccount(
+                given?.Namespace ?? output.Release.ServiceNamespace, given?.Account ?? user.UserName, given?.Account is not null);
         return accounts.Distinct().ToArray() is [var only] ? only
             : throw output.Refusal($"The services of the user '{user.UserName}' need the same account and namespace in WithEtcdDeployment.");
     }

@@ -22,11 +22,13 @@ internal static class ServicePatches
             from connection in user.Connections
             select (connection.Service, user, connection.Name)).ToLookup(static c => c.Service, static c => (c.user, c.Name));
         IResource[] services =
-            [.. cluster.Users.SelectMany(static user => user.Connections).Select(static c => c.Service).Distinct().OrderBy(NameOf, StringComparer.Ordinal)];
+            [.. cluster.Users.SelectMany(static user => user.Connections)
+                .Select(static c => c.Service).Distinct().OrderBy(NameOf, StringComparer.Ordinal)];
         if (cluster.Sealed.Find(settings => !services.Any(service => service.Name == settings.Service)) is { } unconnected)
             throw output.Refusal($"'{unconnected.Service}' has sealed settings, but no user. Call WithEtcdService.");
 
-        ServiceAccount[] accounts = [.. cluster.Users.OrderBy(static user => user.UserName, StringComparer.Ordinal).Select(user => ServiceAccount.Of(user, output))];
+        ServiceAccount[] accounts =
+            [.. cluster.Users.OrderBy(static user => user.UserName, StringComparer.Ordinal).Select(user => ServiceAccount.Of(user, output))];
         if (accounts.CountBy(static account => $"{account.Namespace}/{account.Name}").FirstOrDefault(static a => a.Value > 1).Key is { } shared)
             throw output.Refusal($"The service account {shared} would sign in as several users. Give each its own, or its services one user.");
         if (services.CountBy(service => DeploymentOf(service, builder)).FirstOrDefault(static d => d.Value > 1).Key is { } twice)
@@ -35,7 +37,10 @@ internal static class ServicePatches
         foreach (IResource service in services)
         {
             if (connections[service].Select(static c => c.User).Distinct().ToArray() is not [var user])
-                throw output.Refusal($"'{service.Name}' has several users, but its pod has one service account and one token. Give it one user in one chart.");
+            {
+                throw output.Refusal(
+                    $"'{service.Name}' has several users, but its pod has one service account and one token. Give it one user in one chart.");
+            }
 
             Dictionary<string, object> declared = await DeclaredVariables.OfAsync(service, builder.ExecutionContext);
             await WarnOfOmittedAsync(output, service, declared, builder.ExecutionContext);
@@ -78,7 +83,8 @@ internal static class ServicePatches
 
             """.ReplaceLineEndings("\n");
 
-        static string Operation(string op, string field, string value = "null") => $$"""{"op": "{{op}}", "path": "/spec/template/spec/{{field}}", "value": {{value}}}""";
+        static string Operation(string op, string field, string value = "null") =>
+            $$"""{"op": "{{op}}", "path": "/spec/template/spec/{{field}}", "value": {{value}}}""";
     }
 
     // Only plain text is known when the grants are computed.
@@ -87,10 +93,16 @@ internal static class ServicePatches
     {
         foreach ((string name, object value) in await DeclaredVariables.AllOfAsync(service, execution))
         {
+            bool configuresSdk = name.StartsWith("Aspire__Etcd__", StringComparison.OrdinalIgnoreCase) && name != PrivateKeyVariable;
             if (s_layerVariables.Contains(name) && !value.Equals(declared.GetValueOrDefault(name)))
-                output.Warnings.Add($"The patch and the grants of '{service.Name}' ignore its {name}. Set that as plain text, with WithEnvironment(name, text).");
-            else if (name.StartsWith("Aspire__Etcd__", StringComparison.OrdinalIgnoreCase) && name != PrivateKeyVariable && !s_layerVariables.Contains(name))
+            {
+                output.Warnings.Add(
+                    $"The patch and the grants of '{service.Name}' ignore its {name}. Set that as plain text, with WithEnvironment(name, text).");
+            }
+            else if (configuresSdk && !s_layerVariables.Contains(name))
+            {
                 output.Warnings.Add($"The patch of '{service.Name}' lacks its {name}. Set that in its Deployment.");
+            }
         }
     }
 
@@ -126,7 +138,8 @@ internal static class ServicePatches
         if (output.Cluster.Sealed.Exists(settings => settings.Service == service.Name))
         {
             string sealing = $"{release.Name}-{NameOf(service)}-sealing";
-            output.Prerequisites.Add($"the Secret {workload.Account.Namespace}/{sealing}, with the private key of '{service.Name}' in the key {SealingKey}.");
+            output.Prerequisites.Add(
+                $"the Secret {workload.Account.Namespace}/{sealing}, with the private key of '{service.Name}' in the key {SealingKey}.");
             files.Add(FileOf(sealing, SealingKey));
             variables.Add(new { Name = "Aspire__Etcd__Configuration__PrivateKeyFile", Value = $"{ChartRelease.MountPath}/{SealingKey}" });
         }

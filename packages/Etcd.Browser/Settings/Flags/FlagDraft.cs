@@ -37,7 +37,8 @@ public sealed class FlagDraft(string folder, BatchDraft? batch = null) : Draft(f
 
     public bool IsDeleted { get; set; }
 
-    public override string Subject => Document?.Subject ?? Folder + KeyPath.Of(IsInPlace ? _stored!.Section : $"{StoredFlag.DotnetSection}:{Name.Trim()}");
+    public override string Subject =>
+        Document?.Subject ?? Folder + KeyPath.Of(IsInPlace ? _stored!.Section : $"{StoredFlag.DotnetSection}:{Name.Trim()}");
 
     /// <summary>The edit of the JSON value that holds the flag, as last planned; null if the flag gets a key per setting.</summary>
     internal SettingDraft? Document => IsInPlace ? _document : null;
@@ -49,10 +50,15 @@ public sealed class FlagDraft(string folder, BatchDraft? batch = null) : Draft(f
     public static async Task<FlagDraft> OfAsync(IEtcdClient client, StoredFlag flag, BatchDraft? batch, CancellationToken cancellationToken)
     {
         var draft = new FlagDraft(Layers.FolderOf(flag.Layer), batch) { _stored = flag, Name = flag.Name, IsListed = flag.IsListed };
-        JsonNode? node = flag.IsFlat ? await draft.ReadKeysAsync(client, flag, cancellationToken) : await draft.ReadJsonAsync(client, flag, cancellationToken);
+        JsonNode? node = flag.IsFlat
+            ? await draft.ReadKeysAsync(client, flag, cancellationToken)
+            : await draft.ReadJsonAsync(client, flag, cancellationToken);
         bool isOtherFlag = flag.IsListed && (Nodes.TextOf(Nodes.Find(node, "id")) ?? flag.Name) != flag.Name;
         if (isOtherFlag || (node is not JsonObject && Nodes.SwitchOf(node) is null))
-            throw new EtcdConfigurationException($"The flag '{flag.Name}' is gone, or has a form that this editor cannot change. Edit its settings instead.");
+        {
+            throw new EtcdConfigurationException(
+                $"The flag '{flag.Name}' is gone, or has a form that this editor cannot change. Edit its settings instead.");
+        }
 
         draft.Flag = new(node, flag.IsListed);
         draft._storedFilters = [.. draft.Flag.Filters.Select(static filter => filter.Node.ToJsonString())];
@@ -141,7 +147,9 @@ public sealed class FlagDraft(string folder, BatchDraft? batch = null) : Draft(f
         source.AddPrefix(WorkNames.Quote(Folder), EtcdValueFormat.ByExtension);
         IReadOnlyList<EtcdEffectiveSetting> layer = await source.ExplainAsync(client, cancellationToken);
         string section = $"{StoredFlag.DotnetSection}:{name}";
-        if (layer.Any(s => IsBelow(s.Name, section) || (IsBelow(s.Name, StoredFlag.MicrosoftSection) && s.Name.Split(':') is [_, _, _, var id] && Names.Equals(id, "id") && Names.Equals(s.Value, name))))
+        bool ListsName(EtcdEffectiveSetting s) => IsBelow(s.Name, StoredFlag.MicrosoftSection)
+            && s.Name.Split(':') is [_, _, _, var id] && Names.Equals(id, "id") && Names.Equals(s.Value, name);
+        if (layer.Any(s => IsBelow(s.Name, section) || ListsName(s)))
             throw new EtcdConfigurationException($"'{Folder}' already has the flag '{name}'. Edit that one instead.");
 
         if (IsListed)
@@ -166,7 +174,12 @@ public sealed class FlagDraft(string folder, BatchDraft? batch = null) : Draft(f
         if (JsonNode.DeepEquals(node, Nodes.Parse(_text.Value)))
             return _text.Value;
 
-        var options = new JsonSerializerOptions { WriteIndented = _text.Value.Contains('\n', StringComparison.Ordinal), NewLine = "\n", Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+        var options = new JsonSerializerOptions
+        {
+            WriteIndented = _text.Value.Contains('\n', StringComparison.Ordinal),
+            NewLine = "\n",
+            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        };
         string lineEnd = _text.Value.Contains('\r', StringComparison.Ordinal) ? "\r\n" : "\n";
         string indentation = string.Concat(_text.Before[(_text.Before.LastIndexOf('\n') + 1)..].TakeWhile(static c => c is ' ' or '\t'));
         return node.ToJsonString(options).Replace("\n", lineEnd + indentation, StringComparison.Ordinal);

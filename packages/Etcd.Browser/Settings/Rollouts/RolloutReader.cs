@@ -8,7 +8,9 @@ namespace Etcd.Browser.Settings.Rollouts;
 /// <summary>A rollout, and the prefix through which to abort or promote it.</summary>
 public sealed record ShownRollout(string Folder, EtcdRolloutProgress Progress);
 
-/// <summary>Follows the rollouts that change some layers, whoever drives them. One that has ended stays until it is dismissed or the next starts.</summary>
+/// <summary>
+/// Follows the rollouts that change some layers, whoever drives them. One that has ended stays until it is dismissed or the next starts.
+/// </summary>
 internal sealed class RolloutReader(IEtcdClient client, IReadOnlyList<string> layers)
 {
     private static readonly EtcdListOptions NamesOnly = new() { KeysOnly = true };
@@ -58,9 +60,11 @@ internal sealed class RolloutReader(IEtcdClient client, IReadOnlyList<string> la
         return gone.Count > 0;
     }
 
-    private static int Canaries(ShownRollout rollout) => rollout.Progress.Instances.Count(static i => i.Role is EtcdRolloutRole.Canary or EtcdRolloutRole.Refused);
+    private static int Canaries(ShownRollout rollout) =>
+        rollout.Progress.Instances.Count(static i => i.Role is EtcdRolloutRole.Canary or EtcdRolloutRole.Refused);
 
-    private static IEnumerable<string> FoldersAbove(string key) => Enumerable.Range(0, key.Length).Where(i => key[i] == '/').Select(i => key[..(i + 1)]);
+    private static IEnumerable<string> FoldersAbove(string key) =>
+        Enumerable.Range(0, key.Length).Where(i => key[i] == '/').Select(i => key[..(i + 1)]);
 
     // Most users may not read the history of a parent folder. The page's own history names the permissions that it lacks.
     private static async Task<T?> IfPermittedAsync<T>(Task<T> read)

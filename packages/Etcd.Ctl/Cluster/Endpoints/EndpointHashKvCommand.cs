@@ -32,7 +32,8 @@ internal sealed class EndpointHashKvCommand : ClientCommand
         {
             try
             {
-                all.Add((endpoint, await new Maintenance.MaintenanceClient(server.At(endpoint)).HashKVAsync(request, cancellationToken: cancellation)));
+                all.Add(
+                    (endpoint, await new Maintenance.MaintenanceClient(server.At(endpoint)).HashKVAsync(request, cancellationToken: cancellation)));
             }
             catch (EtcdException e)
             {
@@ -60,7 +61,8 @@ internal sealed class EndpointHashKvCommand : ClientCommand
             throw ErrorMessages.Of(failure);
     }
 
-    private static string[] CellsOf(string endpoint, HashKVResponse response) => [endpoint, GoText.Number(response.Hash), GoText.Number(response.HashRevision)];
+    private static string[] CellsOf(string endpoint, HashKVResponse response) =>
+        [endpoint, GoText.Number(response.Hash), GoText.Number(response.HashRevision)];
 
     private static void Fields(ByteOutput output, string endpoint, HashKVResponse response, bool isHex)
     {

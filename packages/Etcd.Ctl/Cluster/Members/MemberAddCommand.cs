@@ -36,7 +36,9 @@ internal sealed class MemberAddCommand : ClientCommand
 
         IEnumerable<string> urls = arguments.Where(a => a.StartsWith("http", StringComparison.OrdinalIgnoreCase));
         throw Refusals.BadArguments(
-            arguments.Count == 0 ? "member name not provided" : "too many arguments" + string.Concat(urls.Select(u => $", did you mean --peer-urls={u}")));
+            arguments.Count == 0
+                ? "member name not provided"
+                : "too many arguments" + string.Concat(urls.Select(u => $", did you mean --peer-urls={u}")));
     }
 
     private static void Simple(ByteOutput output, MemberAddResponse response, string name, string urls)

@@ -34,7 +34,8 @@ internal static class MemberOutput
     /// <param name="simple">Writes the human-readable lines.</param>
     /// <param name="added">The new member.</param>
     public static CommandOutput OfChange(
-        IMessage response, ResponseHeader header, IReadOnlyCollection<Member> members, OutputOptions style, Action<ByteOutput> simple, Member? added = null) => new()
+        IMessage response, ResponseHeader header, IReadOnlyCollection<Member> members, OutputOptions style, Action<ByteOutput> simple,
+        Member? added = null) => new()
         {
             Simple = simple,
             Json = Json(header, members, style.IsHex, added),
@@ -77,17 +78,18 @@ internal static class MemberOutput
     }
 
     // With --hex, IDs are strings, and some properties are written even if they are empty.
-    private static Action<GoJson> Json(ResponseHeader header, IReadOnlyCollection<Member> members, bool isHex, Member? added = null) => json => json.Object(null, () =>
-    {
-        if (isHex)
-            json.Object("header", header, HexHeader);
-        else
-            HeaderOutput.Member(json, header);
+    private static Action<GoJson> Json(ResponseHeader header, IReadOnlyCollection<Member> members, bool isHex, Member? added = null) =>
+        json => json.Object(null, () =>
+        {
+            if (isHex)
+                json.Object("header", header, HexHeader);
+            else
+                HeaderOutput.Member(json, header);
 
-        Action<GoJson, Member> write = (_, member) => Json(json, member, isHex);
-        json.Object("member", added, write);
-        json.List("members", members, write, always: isHex);
-    });
+            Action<GoJson, Member> write = (_, member) => Json(json, member, isHex);
+            json.Object("member", added, write);
+            json.List("members", members, write, always: isHex);
+        });
 
     private static void HexHeader(GoJson json, ResponseHeader header)
     {

@@ -11,7 +11,8 @@ internal sealed class MemberPromoteCommand() : ClientCommand("promote <memberID>
     {
         ulong id = MemberOutput.ParseId(call);
         await using var server = ServerConnection.Open(call);
-        MemberPromoteResponse response = await server.Members.MemberPromoteAsync(new MemberPromoteRequest { ID = id }, cancellationToken: cancellation);
+        MemberPromoteResponse response =
+            await server.Members.MemberPromoteAsync(new MemberPromoteRequest { ID = id }, cancellationToken: cancellation);
         server.Print(MemberOutput.OfChange(response, response.Header, response.Members, server.Style, o => o.WriteLine(
             $"Member {MemberOutput.Padded(id)} promoted in cluster {MemberOutput.Padded(response.Header.ClusterId)}")));
     }

@@ -46,5 +46,6 @@ internal static class PeerUrls
     }
 
     private static bool HasPort(string host) =>
-        host.LastIndexOf(':') is >= 0 and int colon && (host.StartsWith('[') ? host[..colon].EndsWith(']') : host.IndexOf(':', StringComparison.Ordinal) == colon);
+        host.LastIndexOf(':') is >= 0 and int colon
+            && (host.StartsWith('[') ? host[..colon].EndsWith(']') : host.IndexOf(':', StringComparison.Ordinal) == colon);
 }

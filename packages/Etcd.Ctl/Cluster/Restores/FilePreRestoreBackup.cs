@@ -81,7 +81,8 @@ internal sealed class FilePreRestoreBackup(ServerConnection server, string path)
             using var database = EtcdDatabase.Open(_path, LockWait.Default);
             long last = DatabaseStatus.Of(database).Revision;
             return last < replacedRevision
-                ? $"revisions {GoText.Number(last + 1)} to {GoText.Number(replacedRevision)} were written after the current state was saved, and are lost"
+                ? $"revisions {GoText.Number(last + 1)} to {GoText.Number(replacedRevision)} "
+                    + "were written after the current state was saved, and are lost"
                 : null;
         }
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)

@@ -22,7 +22,8 @@ internal sealed class RestoreCommand : ClientCommand
     private readonly Flag<string> _place = Flag.Text("archive", "archive to restore from: a directory or s3://bucket/prefix");
     private readonly ArchiveFlags _archive = new(isPointRequired: true);
     private readonly Flag<string> _scratch = ScratchDirectory.NewFlag();
-    private readonly Flag<string> _backup = Flag.Text("backup", "file for a backup of the current state; defaults to the archive, or a file in the working directory");
+    private readonly Flag<string> _backup =
+        Flag.Text("backup", "file for a backup of the current state; defaults to the archive, or a file in the working directory");
     private readonly Flag<bool> _noBackup = Flag.Switch("no-backup", "do not back up the current state");
     private readonly Flag<bool> _dryRun = Flag.Switch("dry-run", "only show what would be restored");
     private readonly Flag<bool> _exact = ExactMode.NewFlag();
@@ -122,7 +123,9 @@ internal sealed class RestoreCommand : ClientCommand
             return;
         }
 
-        EtcdCallOptions? options = call.Has(GlobalFlags.Of(call).CommandTimeout) ? new EtcdCallOptions { Timeout = server.Settings.Options.Timeout } : null;
+        EtcdCallOptions? options = call.Has(GlobalFlags.Of(call).CommandTimeout)
+            ? new EtcdCallOptions { Timeout = server.Settings.Options.Timeout }
+            : null;
         await using EtcdPreparedRestore prepared = await server.Client.Maintenance.PrepareRestoreAsync(target.Content, options, cancellation);
         stepReporter.Report($"all members have revision {prepared.Revision} with {RestoreOutput.CountText(prepared.KeyCount)}");
         if (back is not null)
@@ -143,7 +146,8 @@ internal sealed class RestoreCommand : ClientCommand
         ServerConnection server, Invocation call, ResponseHeader present, StepReporter stepReporter, CancellationToken cancellation)
     {
         string? lineage = await ClusterLineage.AskAsync(server.History, isRequired: _archive.TimelineOf(call) is null, cancellation);
-        return _archive.Open(call, call.Get(_place), new RunningCluster(present.ClusterId, present.Revision, lineage), stepReporter.Report, cancellation);
+        return _archive.Open(
+            call, call.Get(_place), new RunningCluster(present.ClusterId, present.Revision, lineage), stepReporter.Report, cancellation);
     }
 
     private async Task<RestoreTarget> ReadAsync(ClusterArchive archive, Invocation call, StepReporter stepReporter, CancellationToken cancellation)
@@ -173,7 +177,8 @@ internal sealed class RestoreCommand : ClientCommand
                 : "";
             throw new CommandFailedException(
                 ExitCodes.Error,
-                $"no response to the switch ({e.Message}), so the cluster has either its old keys or the restored ones: check before you try again{kept}",
+                $"no response to the switch ({e.Message}), "
+                    + $"so the cluster has either its old keys or the restored ones: check before you try again{kept}",
                 e);
         }
     }
@@ -186,14 +191,16 @@ internal sealed class RestoreCommand : ClientCommand
         (await keys.RangeAsync(new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, cancellationToken: cancellation)).Header;
 
     private string GoBackTo(Invocation call) =>
-        $"--archive {ShellQuoting.Of(call.Get(_place))}{(call.Has(_archive.Endpoint) ? $" --s3-endpoint {ShellQuoting.Of(call.Get(_archive.Endpoint))}" : "")} --to ";
+        $"--archive {ShellQuoting.Of(call.Get(_place))}"
+        + (call.Has(_archive.Endpoint) ? $" --s3-endpoint {ShellQuoting.Of(call.Get(_archive.Endpoint))}" : "") + " --to ";
 
     /// <summary>
     /// Passes on errors of the member and the archive, which say what to do. Other failures are reported as for every command.
     /// </summary>
     private static CommandFailedException? Explain(Exception failure) => failure switch
     {
-        EtcdException { ErrorId: null, InnerException: RpcException { Status: { DebugException: null, Detail: { Length: > 0 } detail }, StatusCode: not StatusCode.DeadlineExceeded } } =>
+        EtcdException { ErrorId: null, InnerException: RpcException { StatusCode: not StatusCode.DeadlineExceeded } rpc }
+            when rpc.Status is { DebugException: null, Detail: { Length: > 0 } detail } =>
             new CommandFailedException(ExitCodes.Error, detail, failure),
         EtcdException { Code: StatusCode.Unimplemented } => new CommandFailedException(ExitCodes.Error, failure.Message, failure),
         _ => FileErrors.Explain(failure),

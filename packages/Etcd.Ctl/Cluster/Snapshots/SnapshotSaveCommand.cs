@@ -101,7 +101,8 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
 
         // Each command writes its own temporary file: under etcd's name, or a random one if that exists. If several commands save to one
         // name, the last to finish wins.
-        await using FileStream file = Create(ref part, () => $"{path}.{RandomNumberGenerator.GetHexString(PartDigits, lowercase: true)}{PartExtension}");
+        await using FileStream file =
+            Create(ref part, () => $"{path}.{RandomNumberGenerator.GetHexString(PartDigits, lowercase: true)}{PartExtension}");
         bool isSaved = false;
         try
         {

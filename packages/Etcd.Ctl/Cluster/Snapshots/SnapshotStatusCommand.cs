@@ -14,7 +14,8 @@ internal sealed class SnapshotStatusCommand() : ConsoleCommand("status <filename
     {
         call.RequireArguments(1, "snapshot status requires exactly one argument");
         using var database = EtcdDatabase.OpenVerified(call.Arguments[0], LockWait.Default);
-        Utl.Snapshots.SnapshotStatusCommand.AnswerOf(DatabaseStatus.Of(database)).Write(call.Get(GlobalFlags.Of(call).WriteOut), call.Terminal.Output);
+        Utl.Snapshots.SnapshotStatusCommand.AnswerOf(DatabaseStatus.Of(database))
+            .Write(call.Get(GlobalFlags.Of(call).WriteOut), call.Terminal.Output);
         return Task.CompletedTask;
     }
 }

@@ -17,14 +17,17 @@ namespace Etcd.Ctl.Keys.Rollback;
 /// </summary>
 internal sealed class RollbackCommand : ClientCommand
 {
-    private readonly Flag<string> _to = Flag.Text("to", "rollback target: a revision (1042), a duration ago (10m) or a time (2026-05-01T14:00:00Z, 14:00)");
-    private readonly Flag<long> _from = Flag.Number("from-revision", "change only keys that are still as at this revision, such as that of a dry run");
+    private readonly Flag<string> _to =
+        Flag.Text("to", "rollback target: a revision (1042), a duration ago (10m) or a time (2026-05-01T14:00:00Z, 14:00)");
+    private readonly Flag<long> _from =
+        Flag.Number("from-revision", "change only keys that are still as at this revision, such as that of a dry run");
     private readonly Flag<bool> _prefix = Flag.Switch("prefix", "roll back all keys that begin with <key>");
     private readonly Flag<bool> _fromKey = Flag.Switch("from-key", "roll back <key> and all keys after it");
     private readonly Flag<bool> _all = Flag.Switch("all", "roll back all keys");
     private readonly Flag<bool> _dryRun = Flag.Switch("dry-run", "only show what would change");
     private readonly Flag<bool> _showSecrets = ChangeOutput.NewShowSecretsFlag();
-    private readonly Flag<bool> _withoutLease = Flag.Switch("restore-without-lease", "also restore keys whose lease no longer exists, without a lease");
+    private readonly Flag<bool> _withoutLease =
+        Flag.Switch("restore-without-lease", "also restore keys whose lease no longer exists, without a lease");
     private readonly Flag<bool> _exact = ExactMode.NewFlag();
     private readonly Flag<IReadOnlyList<string>> _exclude = Flag.Texts("exclude", "skip the keys that begin with this prefix (repeatable)");
 
@@ -85,7 +88,11 @@ internal sealed class RollbackCommand : ClientCommand
     private EtcdRange RangeOf(Invocation call)
     {
         if (call.Get(_all))
-            return call.Arguments.Count == 0 && !call.Get(_prefix) && !call.Get(_fromKey) ? EtcdRange.All : throw Refusals.BadArguments("--all takes no key");
+        {
+            return call.Arguments.Count == 0 && !call.Get(_prefix) && !call.Get(_fromKey)
+                ? EtcdRange.All
+                : throw Refusals.BadArguments("--all takes no key");
+        }
 
         if (call.Arguments.Count is 0 or > 2)
             throw Refusals.BadArguments("rollback needs one argument as key and an optional argument as range_end, or --all");
@@ -118,7 +125,10 @@ internal sealed class RollbackCommand : ClientCommand
         {
             EtcdRange excluded = PrefixOf(prefix);
             if (!range.Contains(excluded.Start) && !excluded.Contains(range.Start))
-                throw Refusals.BadArguments($"--exclude {GoText.Quote(prefix)} is outside the keys to roll back; give the prefix from the start of the key");
+            {
+                throw Refusals.BadArguments(
+                    $"--exclude {GoText.Quote(prefix)} is outside the keys to roll back; give the prefix from the start of the key");
+            }
         }
     }
 
@@ -169,7 +179,10 @@ internal sealed class RollbackCommand : ClientCommand
     private static async Task WarnOfMissingKeyAsync(ServerConnection server, Invocation call, EtcdRange range, CancellationToken cancellation)
     {
         if (range.IsSingle && await server.Client.Kv.GetAsync(range.Start, null, cancellation) is null)
-            call.Terminal.Error.WriteLine("The key exists neither now nor in that state. With --prefix, all keys that begin with it are rolled back.");
+        {
+            call.Terminal.Error.WriteLine(
+                "The key exists neither now nor in that state. With --prefix, all keys that begin with it are rolled back.");
+        }
     }
 
     private async Task RunAsync(ServerConnection server, Invocation call, EtcdRange range, EtcdPointInTime to, CancellationToken cancellation)
@@ -185,7 +198,8 @@ internal sealed class RollbackCommand : ClientCommand
             string advice = call.Has(_from)
                 ? "To overwrite one, roll it back without --from-revision"
                 : $"Stop the writers, or skip their keys with --exclude\n{FinishOrUndo(call, result, overwritesOthers: true)}";
-            throw new CommandFailedException(ExitCodes.Error, $"{result.Kept.Count} keys were kept, because somebody else has written them. {advice}");
+            throw new CommandFailedException(
+                ExitCodes.Error, $"{result.Kept.Count} keys were kept, because somebody else has written them. {advice}");
         }
     }
 

@@ -24,7 +24,8 @@ internal static class RollbackOutput
             WriteKeys(output, result.LeftOut, LeftOut);
             WriteKeys(output, result.Leased, Leased);
             WriteKeys(output, result.Kept, Kept);
-            output.WriteLine($"{GoText.Number(result.RestoredCount)} restored, {GoText.Number(result.DeletedCount)} deleted, as at revision {GoText.Number(result.Revision)}");
+            output.WriteLine($"{GoText.Number(result.RestoredCount)} restored, "
+                + $"{GoText.Number(result.DeletedCount)} deleted, as at revision {GoText.Number(result.Revision)}");
             if (result.RestoredCount + result.DeletedCount > 0)
                 output.WriteLine($"to undo it: {undo}");
         },
@@ -46,7 +47,8 @@ internal static class RollbackOutput
                 [
                     GoText.Number(result.Revision), GoText.Number(result.RestoredCount), GoText.Number(result.DeletedCount),
                     GoText.Number(result.Kept.Count), GoText.Number(result.LeftOut.Count),
-                    $"--to {GoText.Number(result.UndoToRevision)} --from-revision {GoText.Number(result.UndoFromRevision)}", GoText.Number(result.Leased.Count),
+                    $"--to {GoText.Number(result.UndoToRevision)} --from-revision {GoText.Number(result.UndoFromRevision)}",
+                    GoText.Number(result.Leased.Count),
                 ],
             ]),
     };

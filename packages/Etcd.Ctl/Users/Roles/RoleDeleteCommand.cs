@@ -12,7 +12,8 @@ internal sealed class RoleDeleteCommand() : ClientCommand("delete <role name>", 
     {
         string role = call.RequireArguments(1, "role delete command requires role name as its argument")[0];
         await using var server = ServerConnection.Open(call);
-        AuthRoleDeleteResponse response = await server.Auth.RoleDeleteAsync(new AuthRoleDeleteRequest { Role = role }, cancellationToken: cancellation);
+        AuthRoleDeleteResponse response =
+            await server.Auth.RoleDeleteAsync(new AuthRoleDeleteRequest { Role = role }, cancellationToken: cancellation);
         server.Print(HeaderOutput.Answer(response, response.Header, server.Style, $"Role {role} deleted"));
     }
 }

@@ -14,7 +14,8 @@ internal sealed class RoleGrantPermissionCommand : ClientCommand
     private readonly PermissionRange _range;
 
     public RoleGrantPermissionCommand()
-        : base("grant-permission [options] <role name> <permission type> <key> [endkey]", "Grants a role read, write or readwrite permission on keys") =>
+        : base(
+            "grant-permission [options] <role name> <permission type> <key> [endkey]", "Grants a role read, write or readwrite permission on keys") =>
         _range = new PermissionRange(this);
 
     public override IEnumerable<string> KeysOf(Invocation call) => call.Arguments.Skip(2);

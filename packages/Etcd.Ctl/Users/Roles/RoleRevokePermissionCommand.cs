@@ -31,7 +31,9 @@ internal sealed class RoleRevokePermissionCommand : ClientCommand
 
     private static string Describe(string role, string key, KeyRange range)
     {
-        string keys = range.End.IsEmpty ? $"key {key}" : range.End.Span.SequenceEqual("\0"u8) ? $"range [{key}, <open ended>" : $"range [{key}, {RawText.Decode(range.End.Span)})";
+        string keys = range.End.IsEmpty ? $"key {key}"
+            : range.End.Span.SequenceEqual("\0"u8) ? $"range [{key}, <open ended>"
+            : $"range [{key}, {RawText.Decode(range.End.Span)})";
         return $"Permission of {keys} is revoked from role {role}";
     }
 }

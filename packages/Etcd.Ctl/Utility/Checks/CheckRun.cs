@@ -119,7 +119,8 @@ internal sealed class CheckRun : IAsyncDisposable
             command.Add(Load, Prefix, Compact, Defragment);
         }
 
-        public Flag<string> Load { get; } = Flag.Text("load", "workload size: s(mall), m(edium), l(arge) or xl(arge)", "s", null, "small", "medium", "large", "xLarge");
+        public Flag<string> Load { get; } =
+            Flag.Text("load", "workload size: s(mall), m(edium), l(arge) or xl(arge)", "s", null, "small", "medium", "large", "xLarge");
 
         public Flag<string> Prefix { get; }
 

@@ -17,7 +17,8 @@ internal sealed class MakeMirrorCommand : ClientCommand
 
     private readonly Flag<string> _prefix = Flag.Text("prefix", "mirror only keys with this prefix");
     private readonly Flag<long> _revision = Flag.Number("rev", "mirror changes from this revision (0 to copy all keys first)");
-    private readonly Flag<long> _operations = Flag.Number("max-txn-ops", "maximum operations per transaction at the destination (0 for no limit)", 128);
+    private readonly Flag<long> _operations =
+        Flag.Number("max-txn-ops", "maximum operations per transaction at the destination (0 for no limit)", 128);
     private readonly Flag<string> _destinationPrefix = Flag.Text("dest-prefix", "prefix that replaces --prefix at the destination");
     private readonly Flag<bool> _noPrefix = Flag.Switch("no-dest-prefix", "strip --prefix from keys at the destination");
     private readonly Flag<string> _certificate = Flag.Text("dest-cert", "client certificate file for the destination");

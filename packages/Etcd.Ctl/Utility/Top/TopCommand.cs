@@ -11,7 +11,8 @@ using Etcd.Ctl.Diagnosis.Survey;
 namespace Etcd.Ctl.Utility.Top;
 
 /// <summary>
-/// <c>top [PREFIX]</c>: the prefixes that fill the store, those that are written most, and the heaviest callers. etcd's own etcdctl has no such command.
+/// <c>top [PREFIX]</c>: the prefixes that fill the store, those that are written most, and the heaviest callers. etcd's own etcdctl has no such
+/// command.
 /// </summary>
 internal sealed class TopCommand : ClientCommand
 {
@@ -73,7 +74,8 @@ internal sealed class TopCommand : ClientCommand
             await ShowAsync(server.Client, call, range, separator[0], ReadCallersAsync, cancellation);
 
         Task<CallerSurvey> ReadCallersAsync(CancellationToken stop) => CallerSurvey.ReadAsync(
-            endpoints.Select(endpoint => server.Client.CreateCallInvoker(server.Settings.AddressOf(endpoint))), server.Settings.Options.Timeout, stop);
+            endpoints.Select(endpoint => server.Client.CreateCallInvoker(server.Settings.AddressOf(endpoint))),
+            server.Settings.Options.Timeout, stop);
     }
 
     private static async Task ShowOnceAsync(
@@ -88,7 +90,8 @@ internal sealed class TopCommand : ClientCommand
         server.Print(new CommandOutput
         {
             Simple = o => WriteLines(
-                o, [.. TopText.OfStore(survey), "", .. TopText.OfWrites(writes, $"in the last {history} revisions", null), .. TopText.OfCallers(callers)]),
+                o, [.. TopText.OfStore(survey), "", .. TopText.OfWrites(writes, $"in the last {history} revisions", null),
+                    .. TopText.OfCallers(callers)]),
             Json = json => TopJson.Write(json, survey, writes, callers),
         });
     }

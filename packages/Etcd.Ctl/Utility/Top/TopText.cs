@@ -19,7 +19,8 @@ internal static class TopText
     public static IEnumerable<string> OfStore(StoreSurvey survey)
     {
         string about = survey.IsExact ? "" : "about ";
-        yield return $"{Number(survey.Total.Count)} keys, {about}{GoText.Size((ulong)survey.Total.Bytes)}, at revision {GoText.Number(survey.Revision)}";
+        yield return $"{Number(survey.Total.Count)} keys, {about}{GoText.Size((ulong)survey.Total.Bytes)}, "
+            + $"at revision {GoText.Number(survey.Revision)}";
         if (survey.Total.Count == 0)
             yield break;
 
@@ -43,7 +44,9 @@ internal static class TopText
         yield return Row("SIZE", "SHARE", time is null ? "WRITES" : "WRITES/S", "PREFIX");
         foreach ((EtcdKey prefix, Weight weight) in writes.Heaviest())
         {
-            string count = time is { } seconds ? (weight.Count / seconds.TotalSeconds).ToString("N1", CultureInfo.InvariantCulture) : Number(weight.Count);
+            string count = time is { } seconds
+                ? (weight.Count / seconds.TotalSeconds).ToString("N1", CultureInfo.InvariantCulture)
+                : Number(weight.Count);
             yield return Row(GoText.Size((ulong)weight.Bytes), Share(weight, writes.Total), count, Name(prefix));
         }
     }
