@@ -1,5 +1,6 @@
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Parsing;
 using Etcd.Configuration.Tracking;
 using Microsoft.Extensions.Configuration;
 using static Etcd.Configuration.EtcdSettingFactKind;
@@ -15,9 +16,9 @@ internal sealed class FactFinder(SettingsSnapshot settings, ReadTracker reads, N
     private ILookup<string, SettingChange> ChangesBySection => field ??= (
         from item in reads.Changes.All
         where ValueIn(settings.Values, item.Key) != ValueIn(reads.Changes.Start, item.Key) && neighbors.OverriderOf(item.Key) is null
-        from end in Enumerable.Range(0, item.Key.Length)
-        where item.Key[end] == ':'
-        select (Section: item.Key[..end], Change: item.Value)).ToLookup(static pair => pair.Section, static pair => pair.Change, StringComparer.OrdinalIgnoreCase);
+        from section in SettingName.ParentsOf(item.Key)
+        select (Section: section, Change: item.Value))
+        .ToLookup(static pair => pair.Section, static pair => pair.Change, StringComparer.OrdinalIgnoreCase);
 
     public List<EtcdSettingFact> Of(string name)
     {
@@ -30,10 +31,13 @@ internal sealed class FactFinder(SettingsSnapshot settings, ReadTracker reads, N
 
         // A list's own key matters to whoever lists the items.
         bool isList = WholeList.IsMarker(ValueIn(settings.Values, name) ?? ValueIn(reads.Changes.Start, name));
-        SettingUse[] uses = [.. reads[name].Select(use => isList ? use with { ReadAt = use.ListedAt, HasDiffered = true } : use).Where(static use => use.ReadAt > 0)];
+        SettingUse[] uses =
+            [.. reads[name].Select(use => isList ? use with { ReadAt = use.ListedAt, HasDiffered = true } : use).Where(static use => use.ReadAt > 0)];
         bool isRead = Array.Exists(uses, static use => use.Reader.Kind != ReaderKind.Validation);
         SettingChange? change = isList ? ChangeOfList(name) : reads.Changes[name];
-        List<EtcdSettingFact> facts = change is null || (!isList && IsUndoneUnseen(name, change)) ? [new(StartedWith)] : [.. SinceChange(name, uses, change, isList)];
+        List<EtcdSettingFact> facts = change is null || (!isList && IsUndoneUnseen(name, change))
+            ? [new(StartedWith)]
+            : [.. SinceChange(name, uses, change, isList)];
         if (!isRead && facts is [] or [{ Kind: StartedWith }])
             facts.Add(reads.MayHaveMissed(name) ? new(Unknown, "the application reads too many names") : new(NotRead));
         return facts.Count > 0 ? facts : [new(NotReadAgain)];
@@ -47,7 +51,8 @@ internal sealed class FactFinder(SettingsSnapshot settings, ReadTracker reads, N
         if (reads.Changes[list] is not { } own)
             return null;
         (string? before, string? now) = (ValueIn(reads.Changes.Start, list), ValueIn(settings.Values, list));
-        bool hidesMoreOrLess = WholeList.IsMarker(before) != WholeList.IsMarker(now) && neighbors.InheritedBelow(list).Any(name => !settings.Values.ContainsKey(name));
+        bool hidesMoreOrLess =
+            WholeList.IsMarker(before) != WholeList.IsMarker(now) && neighbors.InheritedBelow(list).Any(name => !settings.Values.ContainsKey(name));
         if (hidesMoreOrLess || WholeList.AsRead(before) != WholeList.AsRead(now))
             return own;
         SettingChange[] items = [.. ChangesBySection[list]];
@@ -74,9 +79,10 @@ internal sealed class FactFinder(SettingsSnapshot settings, ReadTracker reads, N
             {
                 long builtAt = reads.BuiltAt(holder);
                 SettingUse? use = Array.Find(uses, use => use.Reader == holder && use.ReadAt >= builtAt);
+                bool LacksValue() => use is null ? isAdded || (value is not null && builtAt >= change.First) : !Has(use);
                 if (builtAt >= change.Last && (use is not null || value is null))
                     yield return new(Rebuilt, holder.OptionsText);
-                else if (builtAt > 0 && builtAt < change.Last && (use is null ? isAdded || (value is not null && builtAt >= change.First) : !Has(use)))
+                else if (builtAt > 0 && builtAt < change.Last && LacksValue())
                     yield return new(holder.Kind is ReaderKind.Options or ReaderKind.Monitor ? OldValue : NotReadAgain, holder.OptionsText);
             }
         }
@@ -107,6 +113,7 @@ internal sealed class FactFinder(SettingsSnapshot settings, ReadTracker reads, N
 
         return false;
 
-        bool ListedAtStartup(string section) => reads[section].Any(use => use.Reader == SettingReader.Startup && use.ListedAt > 0 && use.ListedAt < change.First);
+        bool ListedAtStartup(string section) =>
+            reads[section].Any(use => use.Reader == SettingReader.Startup && use.ListedAt > 0 && use.ListedAt < change.First);
     }
 }

@@ -6,17 +6,14 @@ using Etcd.Configuration.Mapping;
 namespace Etcd.Browser.Settings;
 
 /// <summary>An unsaved edit of one key, which holds either a setting or a whole document.</summary>
-public sealed class SettingDraft : Draft
+public sealed class SettingDraft(string folder) : Draft(folder)
 {
-    private readonly string _originalFolder;
+    private readonly string _originalFolder = folder;
     private string? _originalText;
     private bool _isTyped;
 
     // Sealing is randomized, and a batch plans its edits again.
     private ((string KeyId, string Name, string Text) Input, string Output) _sealed;
-
-    public SettingDraft(string folder)
-        : base(folder) => _originalFolder = folder;
 
     /// <summary>The key relative to the folder, with ':' for '/'.</summary>
     public string Name { get; set; } = "";
@@ -36,7 +33,9 @@ public sealed class SettingDraft : Draft
     /// <summary>Seals the text; null to store it as it is.</summary>
     public EtcdSealingKey? SealingKey { get; set; }
 
-    /// <summary>Whether the editor opened on a sealed value, and the person has not said how to store the new one. Null before it has opened.</summary>
+    /// <summary>
+    /// Whether the editor opened on a sealed value, and the person has not said how to store the new one. Null before it has opened.
+    /// </summary>
     public bool? NeedsChoice { get; set; }
 
     public bool IsDocument => Path.GetExtension(Name).ToUpperInvariant() is ".JSON" or ".YAML" or ".YML";
@@ -51,7 +50,9 @@ public sealed class SettingDraft : Draft
     public static SettingDraft Of(string folder, EtcdSettingChange change) =>
         new(folder) { Name = KeyPath.ToName(change.Key[folder.Length..]), _originalText = change.OldValue, Text = change.NewValue, IsNew = false };
 
-    /// <summary>Starts from the text of the key that holds a setting: that in the batch, so that edits of a document add up, or the stored one.</summary>
+    /// <summary>
+    /// Starts from the text of the key that holds a setting: that in the batch, so that edits of a document add up, or the stored one.
+    /// </summary>
     public static async Task<SettingDraft> OfAsync(
         IEtcdClient client, EtcdEffectiveSetting setting, BatchDraft? batch, CancellationToken cancellationToken)
     {
@@ -99,7 +100,10 @@ public sealed class SettingDraft : Draft
     private string? Seal()
     {
         if (NeedsChoice == true && SealingKey is null && !EtcdSealingKey.IsSealed(Text))
-            throw new EtcdConfigurationException("This value was sealed for a key that the browser lacks. Make a choice under 'Seal for', or paste a sealed value.");
+        {
+            throw new EtcdConfigurationException(
+                "This value was sealed for a key that the browser lacks. Make a choice under 'Seal for', or paste a sealed value.");
+        }
         if (SealingKey is null || Text is null || SealingKey.IsKeyOf(Text))
             return null;
         if (IsDocument)
@@ -114,5 +118,6 @@ public sealed class SettingDraft : Draft
 
     // A plan also deletes the rest of a list or flag that the edit replaces.
     private bool IsOwnKey(string key) =>
-        key.StartsWith(Folder, StringComparison.Ordinal) && KeyPath.ToName(key[Folder.Length..]).Equals(SettingName, StringComparison.OrdinalIgnoreCase);
+        key.StartsWith(Folder, StringComparison.Ordinal)
+            && KeyPath.ToName(key[Folder.Length..]).Equals(SettingName, StringComparison.OrdinalIgnoreCase);
 }

@@ -12,7 +12,8 @@ internal sealed class ChangeOutput(bool showsSecrets)
     public static Flag<bool> NewShowSecretsFlag() => Flag.Switch("show-secrets", "do not mask values that look like secrets");
 
     /// <summary>A masked value as people see it. Only a mask for a whole value has no quotes.</summary>
-    public static string TextOf(string? value) => value is null ? "(none)" : value is EtcdSecrets.Hidden or EtcdSecrets.Sealed ? value : GoText.Quote(value);
+    public static string TextOf(string? value) =>
+        value is null ? "(none)" : value is EtcdSecrets.Hidden or EtcdSecrets.Sealed ? value : GoText.Quote(value);
 
     public static void Warn(Invocation call, IEnumerable<string> warnings)
     {
@@ -35,7 +36,7 @@ internal sealed class ChangeOutput(bool showsSecrets)
             foreach (EtcdSettingsHistoryEntry entry in history)
             {
                 string origin = entry.IsOutside ? "made outside"
-                    : $"{TimeOf(entry)}  {KeyText.Of(entry.Author!)}  {KeyText.Of(entry.Comment ?? "")}";
+                    : $"{TimeText.Of(entry.Time)}  {KeyText.Of(entry.Author!)}  {KeyText.Of(entry.Comment ?? "")}";
                 output.WriteLine($"revision {entry.Revision}  {origin}".TrimEnd());
                 if (entry.AbortReason is { } reason)
                     output.WriteLine($"  ABORTED, nothing changed: {ProgressOutput.Plain(reason)}");
@@ -49,8 +50,6 @@ internal sealed class ChangeOutput(bool showsSecrets)
             json.List("running_rollouts", running, WriteRollout);
         }),
     };
-
-    private static string TimeOf(EtcdSettingsHistoryEntry entry) => entry.Time is { } time ? $"{time.UtcDateTime:s}Z" : "";
 
     private CommandOutput Of(PlanReview? review, EtcdSettingsResult result, string verb) => new()
     {
@@ -106,7 +105,7 @@ internal sealed class ChangeOutput(bool showsSecrets)
     {
         json.Number("revision", entry.Revision);
         json.Bool("outside", entry.IsOutside);
-        json.Text("time", TimeOf(entry));
+        json.Text("time", TimeText.Of(entry.Time));
         json.Text("author", entry.Author ?? "");
         json.Text("comment", entry.Comment ?? "");
         json.Text("rollout", entry.RolloutId ?? "");

@@ -1,4 +1,3 @@
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
 using Etcd.Configuration;
@@ -11,18 +10,14 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
     private readonly Flag<string> _format = SettingsFiles.NewFormatFlag();
     private readonly Flag<bool> _prune = Flag.Switch("prune", "delete the settings below <prefix> that are not in the file");
     private readonly Flag<long> _unchangedSince = Flag.Number("if-unchanged-since", "fail if a setting changed after this revision");
-    private readonly Flag<bool> _noManualEdits = Flag.Switch("if-no-manual-edits", "with --dry-run or --check: also fail if the import would overwrite a manual edit");
+    private readonly Flag<bool> _noManualEdits =
+        Flag.Switch("if-no-manual-edits", "with --dry-run or --check: also fail if the import would overwrite a manual edit");
     private readonly Flag<bool> _overwrite = Flag.Switch("overwrite-manual-edits", "overwrite what someone has edited since the last import");
 
     public ConfigImportCommand()
         : base("import [options] <prefix> <file>", "Imports a JSON, YAML or .env file in one transaction")
     {
-        Add(_format);
-        Add(SettingsFiles.InClear);
-        Add(_prune);
-        Add(_unchangedSince);
-        Add(_noManualEdits);
-        Add(_overwrite);
+        Add(_format, SettingsFiles.InClear, _prune, _unchangedSince, _noManualEdits, _overwrite);
     }
 
     public override string Details => """
@@ -52,9 +47,9 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
     protected override async Task<EtcdSettingsPlan> PlanAsync(Invocation call, EtcdSettingsStore store, CancellationToken cancellation)
     {
         if (call.Has(_unchangedSince) && call.Get(_unchangedSince) <= 0)
-            throw new CommandFailedException(ExitCodes.BadArguments, "--if-unchanged-since needs a positive revision");
+            throw Refusals.BadArguments("--if-unchanged-since needs a positive revision");
         if (call.Get(_overwrite) && call.Get(_noManualEdits))
-            throw new CommandFailedException(ExitCodes.BadArguments, "--overwrite-manual-edits and --if-no-manual-edits contradict each other");
+            throw Refusals.BadArguments("--overwrite-manual-edits and --if-no-manual-edits contradict each other");
 
         IReadOnlyDictionary<string, string?> settings = SettingsFiles.Read(call, _format);
         EtcdSettingsPlan plan = await store.PlanImportAsync(settings, call.Get(_prune), call.Get(_unchangedSince), cancellation);

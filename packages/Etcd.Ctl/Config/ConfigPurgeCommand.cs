@@ -1,4 +1,3 @@
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
@@ -11,14 +10,14 @@ namespace Etcd.Ctl.Config;
 /// <summary><c>config purge PREFIX</c>.</summary>
 internal sealed class ConfigPurgeCommand : ConfigCommand
 {
-    private readonly Flag<IReadOnlyList<string>> _settings = Flag.Texts("setting", "purge only this setting or section, such as Db:Password (repeatable)");
+    private readonly Flag<IReadOnlyList<string>> _settings =
+        Flag.Texts("setting", "purge only this setting or section, such as Db:Password (repeatable)");
     private readonly Flag<bool> _dryRun = Flag.Switch("dry-run", "only list the settings that have old values");
 
     public ConfigPurgeCommand()
         : base("purge [options] <prefix>", "Removes old values from the history, and says where copies remain", arguments: 1)
     {
-        Add(_settings);
-        Add(_dryRun);
+        Add(_settings, _dryRun);
     }
 
     public override string Details => """
@@ -34,10 +33,11 @@ internal sealed class ConfigPurgeCommand : ConfigCommand
     {
         // An unset shell variable would purge everything.
         if (call.TextsOf(_settings).Concat(call.Get(_settings)).Contains(""))
-            throw new CommandFailedException(ExitCodes.BadArguments, "--setting needs a name");
+            throw Refusals.BadArguments("--setting needs a name");
 
         EtcdPurgeResult result = await store.PurgeAsync(call.Get(_settings), call.Get(_dryRun), cancellation);
-        server.Print(AnswerOf(result, call.Get(_dryRun) ? "would be purged" : "purged", call.Get(_dryRun) ? [] : CopiesOf(result, SuggestedCommandLine.Of(call))));
+        server.Print(AnswerOf(
+            result, call.Get(_dryRun) ? "would be purged" : "purged", call.Get(_dryRun) ? [] : CopiesOf(result, SuggestedCommandLine.Of(call))));
         if (result.DeniedPrefixes.Count > 0)
         {
             throw new EtcdConfigurationException(

@@ -19,9 +19,7 @@ internal sealed class ConfigSealCommand : ConsoleCommand
     public ConfigSealCommand()
         : base("seal [options] <name>", "Encrypts a value from standard input, so that only its service can read it")
     {
-        Add(_publicKey);
-        Add(_resealWith);
-        Add(_keepWhitespace);
+        Add(_publicKey, _resealWith, _keepWhitespace);
     }
 
     public override string Details => """
@@ -37,7 +35,7 @@ internal sealed class ConfigSealCommand : ConsoleCommand
     public override Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments is not [string name] || !call.Has(_publicKey))
-            throw new CommandFailedException(ExitCodes.BadArguments, "expected: config seal <name> --public-key <file>, with the value on standard input");
+            throw Refusals.BadArguments("expected: config seal <name> --public-key <file>, with the value on standard input");
         try
         {
             var key = EtcdSealingKey.Read(call.Get(_publicKey));
@@ -51,7 +49,8 @@ internal sealed class ConfigSealCommand : ConsoleCommand
             if (text.Length >= DefaultRequestBytes)
             {
                 call.Terminal.Error.WriteLine(
-                    $"Warning: the sealed value has {text.Length} bytes. A cluster refuses it unless --max-request-bytes is higher; the default is 1.5 MiB.");
+                    $"Warning: the sealed value has {text.Length} bytes. "
+                        + "A cluster refuses it unless --max-request-bytes is higher; the default is 1.5 MiB.");
             }
         }
         catch (EtcdConfigurationException e)
@@ -76,6 +75,8 @@ internal sealed class ConfigSealCommand : ConsoleCommand
             return Prompt.AskSecret(terminal with { Output = terminal.Error }, "Value: ");
 
         string? text = TextInput.Decode(terminal.Input.ReadToEnd());
-        return text?.Contains('\0', StringComparison.Ordinal) == false ? text : throw new EtcdConfigurationException($"The value {TextInput.Refusal}.");
+        return text?.Contains('\0', StringComparison.Ordinal) == false
+            ? text
+            : throw new EtcdConfigurationException($"The value {TextInput.Refusal}.");
     }
 }

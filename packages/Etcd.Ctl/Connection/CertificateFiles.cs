@@ -11,19 +11,23 @@ internal static class CertificateFiles
     /// <summary>Checks the files that the flags name; null stands for a flag that is not set.</summary>
     /// <exception cref="CommandFailedException">A file is missing, or cannot be read.</exception>
     public static void Check(
-        Invocation call, Flag<string> certificateFlag, string? certificate, Flag<string> keyFlag, string? key, Flag<string> authoritiesFlag, string? authorities)
+        Invocation call, Flag<string> certificateFlag, string? certificate,
+        Flag<string> keyFlag, string? key, Flag<string> authoritiesFlag, string? authorities)
     {
         (Flag<string> Flag, string? File)[] files = [(certificateFlag, certificate), (keyFlag, key), (authoritiesFlag, authorities)];
         if (Array.Find(files, static given => PemFiles.IsContent(given.File)).Flag is { } misused)
-            throw Refuse($"{call.NameOf(misused)} is the content of a PEM file, not a path");
+            throw Refusals.BadArguments($"{call.NameOf(misused)} is the content of a PEM file, not a path");
 
         if (certificate is null != key is null)
-            throw Refuse($"KeyFile and CertFile must both be present[key: {key}, cert: {certificate}] ({call.NameOf(keyFlag)} and {call.NameOf(certificateFlag)})");
+        {
+            throw Refusals.BadArguments($"KeyFile and CertFile must both be present[key: {key}, "
+                + $"cert: {certificate}] ({call.NameOf(keyFlag)} and {call.NameOf(certificateFlag)})");
+        }
 
         foreach ((Flag<string> flag, string? file) in files)
         {
             if (file is not null && FindProblem(file) is { } problem)
-                throw Refuse($"open {file}: {problem} ({call.NameOf(flag)})");
+                throw Refusals.BadArguments($"open {file}: {problem} ({call.NameOf(flag)})");
         }
     }
 
@@ -46,6 +50,4 @@ internal static class CertificateFiles
             return "permission denied";
         }
     }
-
-    private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
 }

@@ -68,14 +68,16 @@ internal sealed class ConnectionSettings
             options.ConnectTimeout = GoClientTimes.DialTimeout(call.Get(flags.DialTimeout));
 
         var settings = new ConnectionSettings(endpoints, tls is not null, options, requestBytes > 0 ? requestBytes : RequestBytesDefault);
-        return options.FindProblems() is [] ? settings : throw new CommandFailedException(
-            ExitCodes.BadArguments, string.Join(' ', options.FindProblems()).Replace("Tls.CaData", call.NameOf(flags.AuthoritiesData), StringComparison.Ordinal));
+        return options.FindProblems() is [] ? settings : throw Refusals.BadArguments(
+            string.Join(' ', options.FindProblems()).Replace("Tls.CaData", call.NameOf(flags.AuthoritiesData), StringComparison.Ordinal));
     }
 
     /// <summary>The address that the client connects to.</summary>
     public string AddressOf(string endpoint) => AddressOf(endpoint, _hasTls);
 
-    /// <summary>The address that a client connects to. Without a scheme, it has TLS if a flag asks for TLS; without a host, it is this machine's.</summary>
+    /// <summary>
+    /// The address that a client connects to. Without a scheme, it has TLS if a flag asks for TLS; without a host, it is this machine's.
+    /// </summary>
     /// <param name="endpoint">The endpoint as it was given.</param>
     /// <param name="hasTls">Whether a flag asks for TLS.</param>
     public static string AddressOf(string endpoint, bool hasTls)
@@ -88,10 +90,12 @@ internal sealed class ConnectionSettings
 
     private static EtcdTlsOptions? TlsOf(Invocation call, GlobalFlags flags)
     {
-        (string? certificate, string? key, string? authorities) = (FileOf(call, flags.Certificate), FileOf(call, flags.Key), FileOf(call, flags.Authorities));
+        (string? certificate, string? key, string? authorities) =
+            (FileOf(call, flags.Certificate), FileOf(call, flags.Key), FileOf(call, flags.Authorities));
         string domain = call.Get(flags.InsecureDiscovery) ? "" : call.Get(flags.DiscoveryDomain);
         string? inline = FileOf(call, flags.AuthoritiesData);
-        bool asks = (certificate ?? key ?? authorities ?? inline) is not null || domain.Length > 0 || !call.Get(flags.InsecureTransport) || call.Get(flags.SkipVerify);
+        bool asks = (certificate ?? key ?? authorities ?? inline) is not null || domain.Length > 0
+            || !call.Get(flags.InsecureTransport) || call.Get(flags.SkipVerify);
         if (!asks)
             return null;
 
@@ -109,7 +113,7 @@ internal sealed class ConnectionSettings
 
     private static string? FileOf(Invocation call, CommandLine.Parsing.Flag<string> flag) => (call.Get(flag), call.Has(flag)) switch
     {
-        ("", true) => throw new CommandFailedException(ExitCodes.BadArguments, $"empty string is passed to --{flag.LongName} option"),
+        ("", true) => throw Refusals.BadArguments($"empty string is passed to --{flag.LongName} option"),
         ("", false) => null,
         (string file, _) => file,
     };

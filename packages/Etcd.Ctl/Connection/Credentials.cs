@@ -19,7 +19,7 @@ internal static class Credentials
             // One of the credentials may come from the environment, and the command must not run as an unintended user.
             options.TokenFile = password.Length + token.Length == 0 && !user.Contains(':', StringComparison.Ordinal)
                 ? file
-                : throw new CommandFailedException(ExitCodes.BadArguments, "--token-file cannot be combined with a password or --auth-jwt-token");
+                : throw Refusals.BadArguments("--token-file cannot be combined with a password or --auth-jwt-token");
             options.Username = user.Length == 0 ? null : user;
             return;
         }
@@ -45,7 +45,8 @@ internal static class Credentials
 
     /// <summary>When the token that is now in the file expires; null if that is unknown.</summary>
     public static DateTimeOffset? ExpiryOf(EtcdClientOptions options) =>
-        ReadToken<DateTimeOffset?>(options, static claims => (double?)claims?["exp"] is { } seconds ? DateTimeOffset.FromUnixTimeSeconds((long)seconds) : null);
+        ReadToken<DateTimeOffset?>(
+            options, static claims => (double?)claims?["exp"] is { } seconds ? DateTimeOffset.FromUnixTimeSeconds((long)seconds) : null);
 
     /// <summary>Reads the flags for a user, <c>name[:password]</c>, and for a password.</summary>
     /// <param name="terminal">Where to ask for a password that is missing.</param>
@@ -69,7 +70,8 @@ internal static class Credentials
                 ? read(JsonNode.Parse(Base64Url.DecodeFromChars(claims)))
                 : default;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or JsonException or InvalidOperationException or ArgumentException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException
+            or FormatException or JsonException or InvalidOperationException or ArgumentException)
         {
             // The first call reports it.
             return default;

@@ -34,7 +34,8 @@ internal sealed class UserGetCommand : ClientCommand
         foreach (string role in roles)
         {
             output.WriteLine();
-            server.Print(RoleOutput.Answer(role, await server.Auth.RoleGetAsync(new AuthRoleGetRequest { Role = role }, cancellationToken: cancellation), server.Style));
+            server.Print(RoleOutput.Answer(
+                role, await server.Auth.RoleGetAsync(new AuthRoleGetRequest { Role = role }, cancellationToken: cancellation), server.Style));
         }
     }
 
@@ -45,11 +46,7 @@ internal sealed class UserGetCommand : ClientCommand
             o.WriteLine($"User: {user}");
             o.WriteLine($"Roles:{string.Concat(response.Roles.Select(r => " " + r))}");
         },
-        Json = json => json.Object(null, () =>
-        {
-            HeaderOutput.Member(json, response.Header);
-            json.Texts("roles", response.Roles);
-        }),
+        Json = HeaderOutput.JsonWith(response.Header, json => json.Texts("roles", response.Roles)),
         Protobuf = o => HeaderOutput.Protobuf(o, response),
     };
 }

@@ -7,7 +7,8 @@ using Etcd.Ctl.Keys;
 namespace Etcd.Ctl.Work;
 
 /// <summary><c>schedule history NAME</c>.</summary>
-internal sealed class ScheduleHistoryCommand() : WorkCommand("history <name>", "Shows a schedule's latest runs and skips, newest first", needsName: true)
+internal sealed class ScheduleHistoryCommand()
+    : WorkCommand("history <name>", "Shows a schedule's latest runs and skips, newest first", needsName: true)
 {
     protected override async Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation)
     {
@@ -29,7 +30,7 @@ internal sealed class ScheduleHistoryCommand() : WorkCommand("history <name>", "
 
     private static string[] CellsOf(EtcdScheduleRun run) =>
     [
-        RunOutput.OccurrenceOf(run), KeyText.Of(run.Instance), run.SkipReason is null ? RunOutput.Text(run.Started) : "",
+        RunOutput.OccurrenceOf(run), KeyText.Of(run.Instance), run.SkipReason is null ? TimeText.Of(run.Started) : "",
         KeyText.Of(ScheduleText.OutcomeOf(run)),
     ];
 }

@@ -24,8 +24,8 @@ internal static class RolloutRecords
     public static IEnumerable<(string Key, EtcdSettingsHistoryEntry Entry)> AbortedIn(FolderSnapshot history) =>
         from pair in history.Items
         where pair.Key.EndsWith(RolloutKeys.RecordSuffix, StringComparison.Ordinal)
-        let entry = StoredJson.TryRead(pair.Value, SettingsJson.Stored.EtcdSettingsHistoryEntry)
-        where entry is not null && entry.Changes.All(change => change is not null)
+        let entry = HistorySnapshot.ParseEntry(pair.Value)
+        where entry is not null
             && history.Items.GetValueOrDefault(RolloutKeys.StatusBeside(pair.Key))?.CreateRevision != pair.Value.CreateRevision
         select (pair.Key, entry with
         {
@@ -64,7 +64,8 @@ internal static class RolloutRecords
     /// Aborts a rollout in one transaction, after which it cannot be committed. This works without its driver.
     /// </summary>
     /// <returns>False if it had already ended.</returns>
-    public static async Task<bool> AbortAsync(IEtcdKv kv, string prefix, string id, string reason, EtcdSettingsFailure failure, CancellationToken cancellation)
+    public static async Task<bool> AbortAsync(
+        IEtcdKv kv, string prefix, string id, string reason, EtcdSettingsFailure failure, CancellationToken cancellation)
     {
         bool mayWrite = true;
         while (await ReadStatusAsync(kv, prefix, cancellation).ConfigureAwait(false) is var (item, status) && status.Progress.Id == id)

@@ -19,8 +19,7 @@ internal sealed class EndpointHashKvCommand : ClientCommand
     public EndpointHashKvCommand()
         : base("hashkv", "Shows a hash of the keys and their history, to compare members")
     {
-        Add(_cluster);
-        Add(_revision);
+        Add(_cluster, _revision);
     }
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
@@ -33,7 +32,8 @@ internal sealed class EndpointHashKvCommand : ClientCommand
         {
             try
             {
-                all.Add((endpoint, await new Maintenance.MaintenanceClient(server.At(endpoint)).HashKVAsync(request, cancellationToken: cancellation)));
+                all.Add(
+                    (endpoint, await new Maintenance.MaintenanceClient(server.At(endpoint)).HashKVAsync(request, cancellationToken: cancellation)));
             }
             catch (EtcdException e)
             {
@@ -61,7 +61,8 @@ internal sealed class EndpointHashKvCommand : ClientCommand
             throw ErrorMessages.Of(failure);
     }
 
-    private static string[] CellsOf(string endpoint, HashKVResponse response) => [endpoint, GoText.Number(response.Hash), GoText.Number(response.HashRevision)];
+    private static string[] CellsOf(string endpoint, HashKVResponse response) =>
+        [endpoint, GoText.Number(response.Hash), GoText.Number(response.HashRevision)];
 
     private static void Fields(ByteOutput output, string endpoint, HashKVResponse response, bool isHex)
     {

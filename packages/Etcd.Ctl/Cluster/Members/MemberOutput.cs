@@ -1,4 +1,6 @@
+using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
+using Etcd.CommandLine.Parsing;
 using Etcd.Ctl.Output;
 using Etcd.Protocol.Etcdserverpb;
 using Google.Protobuf;
@@ -32,12 +34,19 @@ internal static class MemberOutput
     /// <param name="simple">Writes the human-readable lines.</param>
     /// <param name="added">The new member.</param>
     public static CommandOutput OfChange(
-        IMessage response, ResponseHeader header, IReadOnlyCollection<Member> members, OutputOptions style, Action<ByteOutput> simple, Member? added = null) => new()
+        IMessage response, ResponseHeader header, IReadOnlyCollection<Member> members, OutputOptions style, Action<ByteOutput> simple,
+        Member? added = null) => new()
         {
             Simple = simple,
             Json = Json(header, members, style.IsHex, added),
             Protobuf = o => HeaderOutput.Protobuf(o, response),
         };
+
+    /// <summary>Reads the only argument: a member's ID in hexadecimal, as the output shows it.</summary>
+    public static ulong ParseId(Invocation call) => Refusals.Parse(
+        call.RequireArguments(1, "member ID is not provided")[0],
+        GoValue.ParseUnsignedHex,
+        reason => $"bad member ID arg ({reason}), expecting ID in Hex");
 
     /// <summary>An ID padded to 16 characters, as etcdctl prints it in messages.</summary>
     public static string Padded(ulong id) => GoText.Hex(id).PadLeft(16);
@@ -69,17 +78,18 @@ internal static class MemberOutput
     }
 
     // With --hex, IDs are strings, and some properties are written even if they are empty.
-    private static Action<GoJson> Json(ResponseHeader header, IReadOnlyCollection<Member> members, bool isHex, Member? added = null) => json => json.Object(null, () =>
-    {
-        if (isHex)
-            json.Object("header", header, HexHeader);
-        else
-            HeaderOutput.Member(json, header);
+    private static Action<GoJson> Json(ResponseHeader header, IReadOnlyCollection<Member> members, bool isHex, Member? added = null) =>
+        json => json.Object(null, () =>
+        {
+            if (isHex)
+                json.Object("header", header, HexHeader);
+            else
+                HeaderOutput.Member(json, header);
 
-        Action<GoJson, Member> write = (_, member) => Json(json, member, isHex);
-        json.Object("member", added, write);
-        json.List("members", members, write, always: isHex);
-    });
+            Action<GoJson, Member> write = (_, member) => Json(json, member, isHex);
+            json.Object("member", added, write);
+            json.List("members", members, write, always: isHex);
+        });
 
     private static void HexHeader(GoJson json, ResponseHeader header)
     {

@@ -11,7 +11,7 @@ internal static class PeerUrls
     public static IReadOnlyList<string> Parse(string list)
     {
         if (list.Length == 0)
-            throw new CommandFailedException(ExitCodes.BadArguments, "member peer urls not provided");
+            throw Refusals.BadArguments("member peer urls not provided");
 
         string[] urls = list.Split(',');
         foreach (string url in urls)
@@ -46,5 +46,6 @@ internal static class PeerUrls
     }
 
     private static bool HasPort(string host) =>
-        host.LastIndexOf(':') is >= 0 and int colon && (host.StartsWith('[') ? host[..colon].EndsWith(']') : host.IndexOf(':', StringComparison.Ordinal) == colon);
+        host.LastIndexOf(':') is >= 0 and int colon
+            && (host.StartsWith('[') ? host[..colon].EndsWith(']') : host.IndexOf(':', StringComparison.Ordinal) == colon);
 }

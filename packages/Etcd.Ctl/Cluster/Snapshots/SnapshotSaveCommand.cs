@@ -35,9 +35,7 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
-        if (call.Arguments.Count != 1)
-            throw new CommandFailedException(ExitCodes.BadArguments, "snapshot save expects one argument <filename>");
-
+        call.RequireArguments(1, "snapshot save expects one argument <filename>");
         await using var server = ServerConnection.Open(call);
         if (server.Settings.Endpoints is not [string endpoint])
             throw Refuse($"snapshot must be requested to one selected node, not multiple [{string.Join(' ', server.Settings.Endpoints)}]");
@@ -103,7 +101,8 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
 
         // Each command writes its own temporary file: under etcd's name, or a random one if that exists. If several commands save to one
         // name, the last to finish wins.
-        await using FileStream file = Create(ref part, () => $"{path}.{RandomNumberGenerator.GetHexString(PartDigits, lowercase: true)}{PartExtension}");
+        await using FileStream file =
+            Create(ref part, () => $"{path}.{RandomNumberGenerator.GetHexString(PartDigits, lowercase: true)}{PartExtension}");
         bool isSaved = false;
         try
         {

@@ -11,7 +11,8 @@ using Etcd.Ctl.Diagnosis.Survey;
 namespace Etcd.Ctl.Utility.Top;
 
 /// <summary>
-/// <c>top [PREFIX]</c>: the prefixes that fill the store, those that are written most, and the heaviest callers. etcd's own etcdctl has no such command.
+/// <c>top [PREFIX]</c>: the prefixes that fill the store, those that are written most, and the heaviest callers. etcd's own etcdctl has no such
+/// command.
 /// </summary>
 internal sealed class TopCommand : ClientCommand
 {
@@ -33,11 +34,7 @@ internal sealed class TopCommand : ClientCommand
     public TopCommand()
         : base("top [options] [prefix]", "Shows the largest and most written prefixes, and the heaviest callers", CommandGroups.Utility)
     {
-        Add(_once);
-        Add(_history);
-        Add(_interval);
-        Add(_separator);
-        Add(_cluster);
+        Add(_once, _history, _interval, _separator, _cluster);
     }
 
     public override string Details => """
@@ -56,14 +53,14 @@ internal sealed class TopCommand : ClientCommand
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count > 1)
-            throw Refuse("top takes at most one prefix");
+            throw Refusals.BadArguments("top takes at most one prefix");
 
         byte[] separator = Encoding.UTF8.GetBytes(call.Get(_separator));
         if (separator.Length != 1)
-            throw Refuse("--separator must be one character of ASCII");
+            throw Refusals.BadArguments("--separator must be one character of ASCII");
 
         if (call.Get(_interval) <= TimeSpan.Zero || call.Get(_history) < 1)
-            throw Refuse("--interval and --history must be positive");
+            throw Refusals.BadArguments("--interval and --history must be positive");
 
         var range = EtcdRange.Prefix(call.Arguments.Count == 0 ? default(EtcdKey) : RawText.Encode(call.Arguments[0]));
         await using var server = ServerConnection.Open(call);
@@ -77,7 +74,8 @@ internal sealed class TopCommand : ClientCommand
             await ShowAsync(server.Client, call, range, separator[0], ReadCallersAsync, cancellation);
 
         Task<CallerSurvey> ReadCallersAsync(CancellationToken stop) => CallerSurvey.ReadAsync(
-            endpoints.Select(endpoint => server.Client.CreateCallInvoker(server.Settings.AddressOf(endpoint))), server.Settings.Options.Timeout, stop);
+            endpoints.Select(endpoint => server.Client.CreateCallInvoker(server.Settings.AddressOf(endpoint))),
+            server.Settings.Options.Timeout, stop);
     }
 
     private static async Task ShowOnceAsync(
@@ -92,7 +90,8 @@ internal sealed class TopCommand : ClientCommand
         server.Print(new CommandOutput
         {
             Simple = o => WriteLines(
-                o, [.. TopText.OfStore(survey), "", .. TopText.OfWrites(writes, $"in the last {history} revisions", null), .. TopText.OfCallers(callers)]),
+                o, [.. TopText.OfStore(survey), "", .. TopText.OfWrites(writes, $"in the last {history} revisions", null),
+                    .. TopText.OfCallers(callers)]),
             Json = json => TopJson.Write(json, survey, writes, callers),
         });
     }
@@ -158,6 +157,4 @@ internal sealed class TopCommand : ClientCommand
         foreach (string line in lines)
             output.WriteLine(line);
     }
-
-    private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
 }

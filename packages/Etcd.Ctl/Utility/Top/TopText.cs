@@ -3,6 +3,7 @@ using Etcd.Client;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Diagnosis.Rules;
 using Etcd.Ctl.Diagnosis.Survey;
+using Etcd.Ctl.Keys;
 
 namespace Etcd.Ctl.Utility.Top;
 
@@ -18,7 +19,8 @@ internal static class TopText
     public static IEnumerable<string> OfStore(StoreSurvey survey)
     {
         string about = survey.IsExact ? "" : "about ";
-        yield return $"{Number(survey.Total.Count)} keys, {about}{GoText.Size((ulong)survey.Total.Bytes)}, at revision {GoText.Number(survey.Revision)}";
+        yield return $"{Number(survey.Total.Count)} keys, {about}{GoText.Size((ulong)survey.Total.Bytes)}, "
+            + $"at revision {GoText.Number(survey.Revision)}";
         if (survey.Total.Count == 0)
             yield break;
 
@@ -42,7 +44,9 @@ internal static class TopText
         yield return Row("SIZE", "SHARE", time is null ? "WRITES" : "WRITES/S", "PREFIX");
         foreach ((EtcdKey prefix, Weight weight) in writes.Heaviest())
         {
-            string count = time is { } seconds ? (weight.Count / seconds.TotalSeconds).ToString("N1", CultureInfo.InvariantCulture) : Number(weight.Count);
+            string count = time is { } seconds
+                ? (weight.Count / seconds.TotalSeconds).ToString("N1", CultureInfo.InvariantCulture)
+                : Number(weight.Count);
             yield return Row(GoText.Size((ulong)weight.Bytes), Share(weight, writes.Total), count, Name(prefix));
         }
     }
@@ -73,13 +77,5 @@ internal static class TopText
 
     private static string Number(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
 
-    // Quoted only where that says more: a key may hold any bytes.
-    private static string Name(EtcdKey prefix)
-    {
-        if (prefix.IsEmpty)
-            return Rest;
-
-        string quoted = GoText.Quote(prefix.Span);
-        return quoted.Length == prefix.ToString().Length + 2 ? quoted[1..^1] : quoted;
-    }
+    private static string Name(EtcdKey prefix) => prefix.IsEmpty ? Rest : KeyText.Of(prefix);
 }
