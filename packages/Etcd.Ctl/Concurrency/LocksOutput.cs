@@ -30,7 +30,7 @@ internal static class LocksOutput
                 locks.SelectMany(info => info.Entries.Select(entry => (string[])
                 [
                     KeyText.Of(info.Name), KindOf(info), StateOf(info, entry), TimeOf(entry, times.GetValueOrDefault(entry), now), OwnerOf(entry),
-                GoText.Number(entry.FencingRevision), KeyText.Of(entry.Key),
+                    GoText.Number(entry.FencingRevision), KeyText.Of(entry.Key),
                 ]))),
             Json = json => json.Object(null, () => json.List("locks", locks, (_, info) =>
             {

@@ -11,6 +11,8 @@ using Google.Protobuf;
 namespace Etcd.Ctl.Cluster.Restores;
 
 /// <summary>Saves the pre-restore backup as a snapshot in a new file.</summary>
+/// <param name="server">The cluster.</param>
+/// <param name="path">The file; empty for a file in the working directory, named after the time.</param>
 internal sealed class FilePreRestoreBackup(ServerConnection server, string path) : IPreRestoreBackup
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
