@@ -53,8 +53,10 @@ internal sealed partial class PartitionGroup
         {
             AsyncServiceScope scope = Scopes.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
+            {
                 await ((IPartitionService)scope.ServiceProvider.GetRequiredService(type))
                     .RunAsync(partition, workItem.StoppingToken).ConfigureAwait(false);
+            }
             return workItem.IsEnding ? null : new InvalidOperationException("RunAsync returned before its stoppingToken had fired.");
         }
         catch (Exception e)

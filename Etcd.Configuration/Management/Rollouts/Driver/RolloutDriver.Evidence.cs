@@ -25,7 +25,9 @@ internal sealed partial class RolloutDriver
         foreach ((string service, StageJudge judge) in judges)
         {
             if (judge.LacksCalls)
+            {
                 AddEvent($"Warning: {service} got no calls in stage {stage}, so only its health checks and logs count.");
+            }
             else if (judge.CallCounts.FailureRate >= 0.5)
             {
                 AddEvent($"Warning: {judge.CallCounts} calls of {service} failed in stage {stage}. "
