@@ -90,7 +90,7 @@ internal static class RolloutOutput
             $"{rollout.Abandoned.Count} of {rollout.Total} instances started with a candidate that was not committed; restart them",
         { Vanished.Count: > 0 } =>
             $"{rollout.Vanished.Count} of {rollout.Total} instances vanished, and may still use the earlier settings. A retry will not see them",
-        { Total: 0 } => "no instance reports these settings; check the prefix, "
+        { Total: 0 } => "no instance reports these settings; check the prefix and the application's permission to write its reports, "
             + "and set ReportStatus in the application's AddEtcdConfiguration",
         _ => $"timed out waiting for {rollout.Pending.Count} of {rollout.Total} instances",
     };
