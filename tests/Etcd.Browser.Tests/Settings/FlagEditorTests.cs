@@ -146,6 +146,7 @@ public sealed class FlagEditorTests(FlagEditorTests.Member member) : IClassFixtu
     [InlineData("/* ask Zoë */", "\n")]
     [InlineData("// ask Zoë, or see */ and http://wiki", "\n")]
     [InlineData("// ask Zoë", "\r\n")]
+    [InlineData("// ask Zoë", "\r")]
     public async Task A_comment_within_a_flag_survives_its_edits(string comment, string lineEnd)
     {
         string text = $$$"""{"Beta": {"EnabledFor": [{{{comment}}}{{{lineEnd}}}{"Name": "Percentage", "Parameters": {"Value": 0}}]}, "Other": true}""";

@@ -176,7 +176,7 @@ public sealed class FlagDraft(string folder, BatchDraft? batch = null) : Draft(f
 
         var options = new JsonSerializerOptions
         {
-            WriteIndented = _text.Value.Contains('\n', StringComparison.Ordinal),
+            WriteIndented = _text.Value.ContainsAny('\r', '\n'),
             NewLine = "\n",
             Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         };
