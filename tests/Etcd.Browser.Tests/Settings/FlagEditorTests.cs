@@ -155,7 +155,7 @@ public sealed class FlagEditorTests(FlagEditorTests.Member member) : IClassFixtu
         await EditAsync(static flag => flag.Filters[0].Percentage = 20);
         await EditAsync(static flag => flag.Filters[0].Percentage = 100);
 
-        Assert.Equal(2, Assert.Single(await ExportAsync()).Value.Split(comment).Length);
+        Assert.Equal(2, Assert.Single(await ExportAsync()).Value!.Split(comment).Length);
         Assert.True(await IsOnAsync());
     }
 
