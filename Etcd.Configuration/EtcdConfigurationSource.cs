@@ -225,7 +225,9 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     {
         ArgumentNullException.ThrowIfNull(builder);
         Validate();
-        IConfigurationProvider provider = Optional && !HasConnection ? new UnconnectedProvider(this) : new EtcdConfigurationProvider(Copy(), builder);
+        IConfigurationProvider provider = Optional && !HasConnection
+            ? new UnconnectedProvider(this)
+            : new EtcdConfigurationProvider(Copy(), builder, builder.Sources.IndexOf(this));
         Registration?.OnBuilt(provider);
         return provider;
     }

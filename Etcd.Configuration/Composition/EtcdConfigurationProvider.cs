@@ -28,6 +28,7 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     private readonly Lock _gate = new();
     private readonly BufferingLoggerFactory _logging;
     private readonly OtherSources _others;
+    private readonly ItemAliases _aliases;
     private readonly Lazy<Task> _ended;
     private volatile SettingsLookup _shown = new(SettingsSnapshot.Empty());
     private volatile bool _hasAssignments;
@@ -36,10 +37,12 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
 
     /// <param name="source">The source.</param>
     /// <param name="configuration">The configuration that it is part of.</param>
-    internal EtcdConfigurationProvider(EtcdConfigurationSource source, IConfigurationBuilder configuration)
+    /// <param name="position">Its index among that configuration's sources; -1 if another source wraps it.</param>
+    internal EtcdConfigurationProvider(EtcdConfigurationSource source, IConfigurationBuilder configuration, int position)
     {
         _logging = new BufferingLoggerFactory(source.LoggerFactory);
-        _others = new OtherSources(this, configuration, _logging);
+        _others = new OtherSources(this, configuration, position, _logging);
+        _aliases = new(new string('0', 1 + configuration.Sources.Take(position).OfType<EtcdConfigurationSource>().Count()), _others.NeedsAlias);
         Components = new ProviderComponents(this, source, _others, _logging);
         _ended = new Lazy<Task>(EndAsync);
         if (source is { Registration: null, LoggerFactory: null })
@@ -122,9 +125,11 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     {
         ArgumentNullException.ThrowIfNull(key);
         SettingsLookup settings = Resolve(out ValidationScope? validation, out ReadScope? scope);
-        bool exists = settings.TryGet(key, out value);
-        validation?.OnRead(key);
-        TrackerFor(scope)?.OnRead(scope?.Reader, key, value, VersionOf(settings));
+        string name = _aliases.Resolve(key, settings) ?? key;
+        // Under an alias, there is nothing to hide.
+        bool exists = settings.TryGet(name, out value) && (name == key || settings.Settings.Values.ContainsKey(name));
+        validation?.OnRead(name);
+        TrackerFor(scope)?.OnRead(scope?.Reader, name, value, VersionOf(settings));
         return exists;
     }
 
@@ -134,10 +139,16 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         ArgumentNullException.ThrowIfNull(earlierKeys);
         string[] earlier = [.. earlierKeys];
         SettingsLookup settings = Resolve(out ValidationScope? validation, out ReadScope? scope);
-        List<string> children = settings.GetChildKeys(earlier, parentPath);
-        validation?.OnListed(parentPath);
-        if (parentPath is not null)
-            TrackerFor(scope)?.OnListed(scope?.Reader, parentPath, children.Count == 0, VersionOf(settings));
+        string? section = parentPath is null ? null : _aliases.Resolve(parentPath, settings) ?? parentPath;
+        List<string> children = section == parentPath ? settings.GetChildKeys(earlier, section) : settings.Settings.Index.ChildrenOf(section);
+        validation?.OnListed(section);
+        if (section is not null)
+        {
+            _aliases.Apply(children, earlier, section, settings);
+            TrackerFor(scope)?.OnListed(scope?.Reader, section, children.Count == 0, VersionOf(settings));
+        }
+
+        children.Sort(ConfigurationKeyComparer.Instance);
         return children;
     }
 

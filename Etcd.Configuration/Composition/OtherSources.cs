@@ -7,9 +7,10 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Configuration.Composition;
 
 /// <summary>The configuration sources before and after a provider, as far as it can see them. Safe for concurrent use.</summary>
-internal sealed class OtherSources(IConfigurationProvider provider, IConfigurationBuilder builder, ILoggerFactory logging)
+internal sealed class OtherSources(IConfigurationProvider provider, IConfigurationBuilder builder, int position, ILoggerFactory logging)
 {
     private readonly MergeWarnings _merges = new(logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory));
+    private readonly bool _wasBuiltLast = position == builder.Sources.Count - 1;
     private volatile IConfigurationRoot? _whole;
     private SettingsSnapshot _checked = SettingsSnapshot.Empty();
 
@@ -35,6 +36,20 @@ internal sealed class OtherSources(IConfigurationProvider provider, IConfigurati
 
         // A provider that another source wraps sees no neighbors.
         return Array.IndexOf(all, provider) is >= 0 and int own ? new(all[(own + 1)..], all[..own]) : new([], []);
+    }
+
+    /// <summary>
+    /// Whether a list item lacks a property that an earlier source has; see <see cref="ItemAliases"/>. If a later source may have a part of
+    /// it, the item must keep its index, or it would be listed twice.
+    /// </summary>
+    public bool NeedsAlias(string item, SettingsSnapshot settings)
+    {
+        // A plain builder does not expose its providers.
+        if (Root is null)
+            return _wasBuiltLast;
+        using var own = new ReadScope(SettingReader.Provider);
+        NeighborProviders neighbors = FindNeighbors();
+        return !neighbors.InheritedBelow(item).All(settings.Values.ContainsKey) && !neighbors.Later.Any(later => later.GetChildKeys([], item).Any());
     }
 
     public void CheckMerges(SettingsSnapshot settings, bool haveSourcesChanged)

@@ -21,10 +21,13 @@ internal sealed class SettingsLookup(SettingsSnapshot settings, long version = 0
     private ConcurrentDictionary<string, string[]> EarlierChildren =>
         LazyInitializer.EnsureInitialized(ref _earlierChildren, static () => new(StringComparer.OrdinalIgnoreCase));
 
+    /// <summary>The outermost whole list that contains a setting; null if none does.</summary>
+    public string? ListAround(string name) => WholeList.Around(name, WholeLists);
+
     public bool TryGet(string name, out string? value)
     {
         if (!settings.Values.TryGetValue(name, out value))
-            return WholeList.Around(name, WholeLists) is not null && MustHide(name);
+            return ListAround(name) is not null && MustHide(name);
         bool exists = value is not WholeList.WithItems;
         value = WholeList.AsRead(value);
         return exists;
@@ -33,7 +36,7 @@ internal sealed class SettingsLookup(SettingsSnapshot settings, long version = 0
     public List<string> GetChildKeys(string[] earlier, string? section)
     {
         List<string> children = settings.Index.ChildrenOf(section);
-        if (section is not null && (WholeLists.Contains(section) || WholeList.Around(section, WholeLists) is not null))
+        if (section is not null && (WholeLists.Contains(section) || ListAround(section) is not null))
         {
             if (children.Count > 0)
                 EarlierChildren[section] = earlier;
@@ -43,7 +46,6 @@ internal sealed class SettingsLookup(SettingsSnapshot settings, long version = 0
             FlagOverrides.Merge(children, earlier, section, settings.Values);
         }
 
-        children.Sort(ConfigurationKeyComparer.Instance);
         return children;
     }
 

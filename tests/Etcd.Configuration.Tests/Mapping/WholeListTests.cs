@@ -10,6 +10,7 @@ namespace Etcd.Configuration.Tests.Mapping;
 public sealed class WholeListTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     private const string Three = """{ "Admins": ["ann", "intern", "tester"] }""";
+    private const string TwoServers = """{ "Servers": [{ "Host": "old", "Password": "hush", "Port": 81 }, { "Host": "other" }] }""";
 
     protected override string Url => etcd.Url;
 
@@ -92,14 +93,61 @@ public sealed class WholeListTests(ConfigurationServerFixture etcd) : Configurat
 
     [Theory]
     [InlineData("""{ "Servers": [{ "Host": "new" }] }""", "new  80")]
-    [InlineData("Servers__0__Host=new", "new hush 80,other  80")]
+    [InlineData("Servers__0__Host=new", "new hush 81,other  80")]
     public async Task An_item_inherits_no_property_and_keeps_its_defaults(string file, string servers)
     {
         await ImportAsync("high/", file);
 
-        IConfigurationRoot root = Read("""{ "Servers": [{ "Host": "old", "Password": "hush" }, { "Host": "other" }] }""", "high/");
+        Assert.All([Read(TwoServers, "high/"), Manage(TwoServers, "high/")], root => Assert.Equal(servers, ServersOf(root)));
+    }
 
-        Assert.Equal(servers, string.Join(',', root.GetSection("Servers").Get<Server[]>()!.Select(static s => $"{s.Host} {s.Password} {s.Port}")));
+    [Fact]
+    public async Task Replacing_items_keep_their_order_and_can_be_read_by_index()
+    {
+        await ImportAsync("high/", Servers(12, static i => i % 2 == 0 ? $$"""{ "Host": "h{{i}}" }""" : $$"""{ "Host": "h{{i}}", "Port": {{i}} }"""));
+        string old = Servers(11, static _ => """{ "Host": "old", "Port": 81 }""");
+
+        Assert.All([Read(old, "high/"), Manage(old, "high/")], root =>
+        {
+            Assert.Equal(string.Join(',', Enumerable.Range(0, 12).Select(static i => $"h{i}  {(i % 2 == 0 ? 80 : i)}")), ServersOf(root));
+            Assert.Equal(("h10", null), (root["Servers:10:Host"], root["Servers:10:Port"]));
+            Assert.Equal(ServersOf(root), ServersOf(new ConfigurationBuilder().AddInMemoryCollection(root.AsEnumerable()).Build()));
+        });
+
+        static string Servers(int count, Func<int, string> item) => $$"""{ "Servers": [{{string.Join(',', Enumerable.Range(0, count).Select(item))}}] }""";
+    }
+
+    [Fact]
+    public async Task A_later_source_still_changes_a_part_of_a_replacing_item()
+    {
+        await ImportAsync("high/", """{ "Servers": [{ "Host": "new" }] }""");
+        ConfigurationManager root = Manage(TwoServers, "high/");
+
+        root.AddInMemoryCollection([new("Servers:0:Port", "82")]);
+
+        Assert.Equal("new  82", ServersOf(root));
+    }
+
+    [Fact]
+    public async Task An_item_inherits_nothing_from_the_whole_list_of_an_earlier_provider()
+    {
+        await ImportAsync("low/", """{ "Servers": [{ "Host": "low", "Port": 82 }] }""");
+        await ImportAsync("high/", """{ "Servers": [{ "Host": "new" }] }""");
+        using ConfigurationManager root = Manage(TwoServers, "low/");
+        Assert.Equal("low  82", ServersOf(root));
+
+        root.AddEtcd(Layers("high/"));
+
+        Assert.Equal("new  80", ServersOf(root));
+    }
+
+    [Fact]
+    public async Task A_key_with_a_leading_zero_in_a_list_is_not_taken_for_another_item()
+    {
+        await ImportAsync("high/", """{ "Admins": ["carol", "dave"] }""");
+        await PutAsync("high/Admins/01", "erin");
+
+        Assert.Equal("erin", Read(Three, "high/")["Admins:01"]);
     }
 
     [Fact]
@@ -127,8 +175,23 @@ public sealed class WholeListTests(ConfigurationServerFixture etcd) : Configurat
         await store.ApplyAsync(await store.PlanImportAsync(Parse(file), cancellationToken: Token), "ann", null, Token);
     }
 
-    private IConfigurationRoot Read(string appSettings, params string[] layers) => Over(appSettings, source =>
-        (source.ConnectionString, source.Selections) = (Url, [.. layers.Select(layer => EtcdKeySelection.Prefix(Prefix + layer))]));
+    private static string ServersOf(IConfiguration root) =>
+        string.Join(',', root.GetSection("Servers").Get<Server[]>()!.Select(static s => $"{s.Host} {s.Password} {s.Port}"));
+
+    private Action<EtcdConfigurationSource> Layers(params string[] layers) => source =>
+        (source.ConnectionString, source.LoadTimeout, source.Selections) =
+            (Url, Patience, [.. layers.Select(layer => EtcdKeySelection.Prefix(Prefix + layer))]);
+
+    private IConfigurationRoot Read(string appSettings, params string[] layers) => Over(appSettings, Layers(layers));
+
+    /// <summary>As a host's builder does it, which lets a provider see the others.</summary>
+    private ConfigurationManager Manage(string appSettings, string layer)
+    {
+        var root = new ConfigurationManager();
+        root.AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(appSettings))).AddEtcd(Layers(layer));
+        Keep(ProviderOf(root));
+        return root;
+    }
 
     private IConfigurationRoot Over(string appSettings, Action<EtcdConfigurationSource> configure)
     {
