@@ -106,10 +106,7 @@ internal sealed class LastKnownGoodFile(string path, string selection, bool save
 
     private void WriteTo(string file, SavedSettings content)
     {
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        using var stream = new FileStream(file, options);
+        using FileStream stream = PrivateFile.Create(file);
         using (var writer = new Utf8JsonWriter(stream))
         {
             writer.WriteStartObject();

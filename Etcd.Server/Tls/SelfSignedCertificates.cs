@@ -15,8 +15,6 @@ namespace Etcd.Server.Tls;
 /// </summary>
 internal static class SelfSignedCertificates
 {
-    private const UnixFileMode OwnersOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-
     /// <summary>Creates the certificates that the flags ask for.</summary>
     /// <param name="options">The flags.</param>
     /// <param name="clock">The clock.</param>
@@ -62,8 +60,8 @@ internal static class SelfSignedCertificates
         DateTimeOffset end = now.AddYears(options.SelfSignedCertValidityYears);
         using X509Certificate2 certificate = Request(key, urls).CreateSelfSigned(now.AddMinutes(-5), end);
         TlsLogMessages.CertificateMade(log, certFile, end.UtcDateTime.ToString("O", System.Globalization.CultureInfo.InvariantCulture));
-        Write(keyFile, key.ExportECPrivateKeyPem());
-        Write(certFile, certificate.ExportCertificatePem());
+        PrivateFile.Write(keyFile, key.ExportECPrivateKeyPem() + "\n");
+        PrivateFile.Write(certFile, certificate.ExportCertificatePem() + "\n");
         return (certFile, keyFile);
     }
 
@@ -89,17 +87,5 @@ internal static class SelfSignedCertificates
         request.CertificateExtensions.Add(
             new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
         return request;
-    }
-
-    private static void Write(string path, string pem)
-    {
-        File.Delete(path);
-        var create = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-            create.UnixCreateMode = OwnersOnly;
-
-        using var writer = new StreamWriter(path, create);
-        writer.Write(pem);
-        writer.Write('\n');
     }
 }

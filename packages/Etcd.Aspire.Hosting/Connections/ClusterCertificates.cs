@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Etcd.Server.Io.Os;
 
 namespace Aspire.Hosting.Connections;
 
@@ -84,17 +85,6 @@ internal sealed class ClusterCertificates(string folder)
         Directory.CreateDirectory(Path.GetDirectoryName(CaFile)!);
         File.WriteAllText(CaFile, ca.ExportCertificatePem());
         File.WriteAllText(CertFile, member.ExportCertificatePem());
-        WritePrivate(KeyFile, key.ExportPkcs8PrivateKeyPem());
-    }
-
-    public static void WritePrivate(string file, string text)
-    {
-        File.Delete(file);
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-
-        using var writer = new StreamWriter(file, options);
-        writer.Write(text);
+        PrivateFile.Write(KeyFile, key.ExportPkcs8PrivateKeyPem());
     }
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using Aspire.Hosting.Membership;
 using Aspire.Hosting.Start;
 using Etcd.Client;
+using Etcd.Server.Io.Os;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Aspire.Hosting.Dashboard;
@@ -20,7 +21,7 @@ internal static class ClusterCommands
             GitIgnore.Add(folder, $"/{cluster.Resource.Name}-*.db");
             string file = Path.Combine(folder, string.Create(CultureInfo.InvariantCulture, $"{cluster.Resource.Name}-{DateTime.Now:yyyyMMdd-HHmmss}.db"));
             await using (EtcdSnapshotStream snapshot = await client.Maintenance.SnapshotAsync(null, LongTimeout, cancellationToken))
-            await using (FileStream target = File.Create(file))
+            await using (FileStream target = PrivateFile.Create(file))
                 await snapshot.CopyToAsync(target, cancellationToken);
 
             return $"Saved {file}";

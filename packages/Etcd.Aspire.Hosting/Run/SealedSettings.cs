@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
-using Aspire.Hosting.Connections;
 using Etcd.Configuration;
+using Etcd.Server.Io.Os;
 
 namespace Aspire.Hosting.Run;
 
@@ -31,7 +31,7 @@ internal sealed class SealedSettings(string service, string prefix, Dictionary<s
         _keyFile = Path.Combine(Directory.CreateDirectory(Path.Combine(clusterFolder, "sealing")).FullName, $"{service}.key");
         using var key = RSA.Create(KeyBits);
         if (!File.Exists(_keyFile))
-            ClusterCertificates.WritePrivate(_keyFile, key.ExportPkcs8PrivateKeyPem());
+            PrivateFile.Write(_keyFile, key.ExportPkcs8PrivateKeyPem());
 
         try
         {

@@ -179,6 +179,8 @@ public sealed partial class RunningAppHostTests(RunningAppHost app) : IClassFixt
         await RunAsync("etcd", "compact");
         string saved = (await RunAsync("etcd", "snapshot")).Message!["Saved ".Length..];
         Assert.NotEqual(0, new FileInfo(saved).Length);
+        if (!OperatingSystem.IsWindows())
+            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(saved));
         Assert.Contains("/etcd-*.db", File.ReadAllLines(Path.Combine(Path.GetDirectoryName(saved)!, ".gitignore")));
         File.Delete(saved);
 

@@ -15,8 +15,6 @@ namespace Etcd.Ctl.Cluster.Restores;
 /// <param name="path">The file; empty for a file in the working directory, named after the time.</param>
 internal sealed class FilePreRestoreBackup(ServerConnection server, string path) : IPreRestoreBackup
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-
     private readonly string _path = path.Length > 0 ? path : UnusedName();
     private long _revision;
 
@@ -108,13 +106,9 @@ internal sealed class FilePreRestoreBackup(ServerConnection server, string path)
 
     private FileStream Create()
     {
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = FileShare.Delete };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = OwnerOnly;
-
         try
         {
-            return new FileStream(PartPath, options);
+            return PrivateFile.Create(PartPath, FileShare.Delete);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -20,7 +20,6 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
     private const int CopyBytes = 128 * 1024;
     private const string PartExtension = ".part";
     private const int PartDigits = 8;
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     // Only older partial files are deleted, because a file is not locked yet at the moment of its creation.
     private static readonly TimeSpan LeftoverAgeMin = TimeSpan.FromMinutes(10);
@@ -163,22 +162,17 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
     {
         // The lock on the file distinguishes it from the leftovers of a killed command. Windows renames an open file only with FileShare.Delete.
         FileShare share = OperatingSystem.IsWindows() ? FileShare.Delete : FileShare.None;
-        // Unbuffered, so that closing the file does not repeat a write that has failed.
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = share, BufferSize = 0 };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = OwnerOnly;
-
         try
         {
             try
             {
-                return new FileStream(path, options);
+                return PrivateFile.Create(path, share);
             }
             catch (IOException) when (Directory.Exists(Path.GetDirectoryName(Path.GetFullPath(path))))
             {
                 // The file exists, or did until a moment ago.
                 path = other();
-                return new FileStream(path, options);
+                return PrivateFile.Create(path, share);
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
