@@ -41,7 +41,7 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     internal EtcdConfigurationProvider(EtcdConfigurationSource source, IConfigurationBuilder configuration, int position)
     {
         _logging = new BufferingLoggerFactory(source.LoggerFactory);
-        _others = new OtherSources(this, configuration, position, _logging);
+        _others = new OtherSources(this, configuration, _logging);
         _aliases = new(new string('0', 1 + configuration.Sources.Take(position).OfType<EtcdConfigurationSource>().Count()), _others.NeedsAlias);
         Components = new ProviderComponents(this, source, _others, _logging);
         _ended = new Lazy<Task>(EndAsync);
@@ -125,7 +125,7 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     {
         ArgumentNullException.ThrowIfNull(key);
         SettingsLookup settings = Resolve(out ValidationScope? validation, out ReadScope? scope);
-        string name = _aliases.Resolve(key, settings) ?? key;
+        string name = _aliases.Resolve(key, settings);
         // Under an alias, there is nothing to hide.
         bool exists = settings.TryGet(name, out value) && (name == key || settings.Settings.Values.ContainsKey(name));
         validation?.OnRead(name);
@@ -139,8 +139,10 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         ArgumentNullException.ThrowIfNull(earlierKeys);
         string[] earlier = [.. earlierKeys];
         SettingsLookup settings = Resolve(out ValidationScope? validation, out ReadScope? scope);
-        string? section = parentPath is null ? null : _aliases.Resolve(parentPath, settings) ?? parentPath;
-        List<string> children = section == parentPath ? settings.GetChildKeys(earlier, section) : settings.Settings.Index.ChildrenOf(section);
+        string? section = parentPath is null ? null : _aliases.Resolve(parentPath, settings);
+        // Under an alias, or when another provider looks at this one, the earlier keys are not those of the section.
+        bool hasAllEarlier = section == parentPath && scope?.Reader != SettingReader.Provider;
+        List<string> children = settings.GetChildKeys(earlier, section, hasAllEarlier);
         validation?.OnListed(section);
         if (section is not null)
         {
@@ -158,6 +160,7 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         ArgumentNullException.ThrowIfNull(key);
         lock (_gate)
         {
+            key = _aliases.Resolve(key, _shown);
             SettingsSnapshot before = _shown.Settings;
             Data = new Dictionary<string, string?>(before.Values, StringComparer.OrdinalIgnoreCase) { [key] = value };
             (_shown, _hasAssignments) = (new(before with { Values = Data, Index = before.Index.With([key], Data) }, _shown.Version), true);

@@ -7,10 +7,9 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Configuration.Composition;
 
 /// <summary>The configuration sources before and after a provider, as far as it can see them. Safe for concurrent use.</summary>
-internal sealed class OtherSources(IConfigurationProvider provider, IConfigurationBuilder builder, int position, ILoggerFactory logging)
+internal sealed class OtherSources(IConfigurationProvider provider, IConfigurationBuilder builder, ILoggerFactory logging)
 {
     private readonly MergeWarnings _merges = new(logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory));
-    private readonly bool _wasBuiltLast = position == builder.Sources.Count - 1;
     private volatile IConfigurationRoot? _whole;
     private SettingsSnapshot _checked = SettingsSnapshot.Empty();
 
@@ -39,17 +38,17 @@ internal sealed class OtherSources(IConfigurationProvider provider, IConfigurati
     }
 
     /// <summary>
-    /// Whether a list item lacks a property that an earlier source has; see <see cref="ItemAliases"/>. If a later source may have a part of
-    /// it, the item must keep its index, or it would be listed twice.
+    /// Whether a list item lacks a property that an earlier source has; see <see cref="ItemAliases"/>. Any source that lists the item
+    /// afterwards would add a second one under the other index. So a later source decides, and all sources must be known.
     /// </summary>
-    public bool NeedsAlias(string item, SettingsSnapshot settings)
+    public bool NeedsAlias(ListItem item, SettingsSnapshot settings)
     {
-        // A plain builder does not expose its providers.
-        if (Root is null)
-            return _wasBuiltLast;
+        if (Root?.Providers.Contains(provider) != true)
+            return false;
         using var own = new ReadScope(SettingReader.Provider);
         NeighborProviders neighbors = FindNeighbors();
-        return !neighbors.InheritedBelow(item).All(settings.Values.ContainsKey) && !neighbors.Later.Any(later => later.GetChildKeys([], item).Any());
+        string[] later = [.. neighbors.Later.SelectMany(other => other.GetChildKeys([], item.List))];
+        return later.Contains(item.Alias) || (!later.Contains(item.Index) && neighbors.InheritsBelow(item.Name, settings));
     }
 
     public void CheckMerges(SettingsSnapshot settings, bool haveSourcesChanged)

@@ -7,17 +7,20 @@ namespace Etcd.Configuration.Mapping;
 /// </summary>
 /// <param name="padding">Zeros. Their number must differ among the providers of a configuration.</param>
 /// <param name="needsAlias">Decides for an item with properties, whose index an earlier source has too.</param>
-internal sealed class ItemAliases(string padding, Func<string, SettingsSnapshot, bool> needsAlias)
+internal sealed class ItemAliases(string padding, Func<ListItem, SettingsSnapshot, bool> needsAlias)
 {
-    /// <summary>The name that an alias stands for; null if the name contains no alias.</summary>
-    public string? Resolve(string name, SettingsLookup lookup)
+    /// <summary>The name without the alias that it may contain.</summary>
+    public string Resolve(string name, SettingsLookup lookup)
     {
-        if (lookup.ListAround(name) is not { } list || !name.AsSpan(list.Length + 1).StartsWith(padding, StringComparison.Ordinal))
-            return null;
-        string index = name[(list.Length + 1)..].Split(':')[0];
-        string item = $"{list}:{index}";
-        bool isAlias = index.Length > padding.Length && !HasProperties(item, lookup) && !lookup.Settings.Values.ContainsKey(item);
-        return isAlias ? name.Remove(list.Length + 1, padding.Length) : null;
+        if (lookup.ListAround(name) is not { } list)
+            return name;
+        ReadOnlySpan<char> rest = name.AsSpan(list.Length + 1);
+        bool isPadded = rest.Length > padding.Length && rest.StartsWith(padding, StringComparison.Ordinal) && rest[padding.Length] != ':';
+        if (!isPadded)
+            return name;
+        string item = $"{list}:{rest.ToString().Split(':')[0]}";
+        bool isStored = HasProperties(item, lookup) || lookup.Settings.Values.ContainsKey(item);
+        return isStored ? name : name.Remove(list.Length + 1, padding.Length);
     }
 
     /// <summary>Replaces the children of a section with their aliases, where they need one.</summary>
@@ -28,11 +31,16 @@ internal sealed class ItemAliases(string padding, Func<string, SettingsSnapshot,
         HashSet<string> replaced = [.. earlier.Where(static key => key.All(char.IsAsciiDigit))];
         for (int i = 0; i < children.Count; i++)
         {
-            string item = $"{section}:{children[i]}";
-            if (replaced.Contains(children[i]) && HasProperties(item, lookup) && needsAlias(item, lookup.Settings))
-                children[i] = padding + children[i];
+            var item = new ListItem(section, children[i], padding + children[i]);
+            if (replaced.Contains(item.Index) && HasProperties(item.Name, lookup) && needsAlias(item, lookup.Settings))
+                children[i] = item.Alias;
         }
     }
 
     private static bool HasProperties(string item, SettingsLookup lookup) => lookup.Settings.Index.ChildrenOf(item).Count > 0;
+}
+
+internal sealed record ListItem(string List, string Index, string Alias)
+{
+    public string Name => $"{List}:{Index}";
 }

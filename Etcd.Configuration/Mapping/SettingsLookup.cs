@@ -33,12 +33,12 @@ internal sealed class SettingsLookup(SettingsSnapshot settings, long version = 0
         return exists;
     }
 
-    public List<string> GetChildKeys(string[] earlier, string? section)
+    public List<string> GetChildKeys(string[] earlier, string? section, bool hasAllEarlier)
     {
         List<string> children = settings.Index.ChildrenOf(section);
         if (section is not null && (WholeLists.Contains(section) || ListAround(section) is not null))
         {
-            if (children.Count > 0)
+            if (children.Count > 0 && hasAllEarlier)
                 EarlierChildren[section] = earlier;
         }
         else

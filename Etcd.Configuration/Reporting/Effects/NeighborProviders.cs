@@ -33,6 +33,12 @@ internal sealed record NeighborProviders(IConfigurationProvider[] Earlier, IConf
         from name in InheritedBelow(path).DefaultIfEmpty(path)
         select name;
 
+    /// <summary>Whether earlier sources have a name below a section that the settings lack.</summary>
+    public bool InheritsBelow(string section, SettingsSnapshot settings) => Earlier
+        .SelectMany(provider => provider.GetChildKeys([], section))
+        .Select(child => ConfigurationPath.Combine(section, child))
+        .Any(name => settings.Index.ChildrenOf(name).Count > 0 ? InheritsBelow(name, settings) : !settings.Values.ContainsKey(name));
+
     private static (IConfigurationProvider? Provider, string? Value) Find(IConfigurationProvider[] providers, string name)
     {
         foreach (IConfigurationProvider provider in providers)

@@ -10,6 +10,7 @@ namespace Etcd.Configuration.Tests.Mapping;
 public sealed class WholeListTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     private const string Three = """{ "Admins": ["ann", "intern", "tester"] }""";
+    private const string OneServer = """{ "Servers": [{ "Host": "new" }] }""";
     private const string TwoServers = """{ "Servers": [{ "Host": "old", "Password": "hush", "Port": 81 }, { "Host": "other" }] }""";
 
     protected override string Url => etcd.Url;
@@ -92,53 +93,88 @@ public sealed class WholeListTests(ConfigurationServerFixture etcd) : Configurat
     }
 
     [Theory]
-    [InlineData("""{ "Servers": [{ "Host": "new" }] }""", "new  80")]
+    [InlineData(OneServer, "new  80")]
     [InlineData("Servers__0__Host=new", "new hush 81,other  80")]
     public async Task An_item_inherits_no_property_and_keeps_its_defaults(string file, string servers)
     {
         await ImportAsync("high/", file);
 
-        Assert.All([Read(TwoServers, "high/"), Manage(TwoServers, "high/")], root => Assert.Equal(servers, ServersOf(root)));
+        Assert.Equal(servers, ServersOf(Manage(TwoServers, "high/")));
     }
 
     [Fact]
     public async Task Replacing_items_keep_their_order_and_can_be_read_by_index()
     {
         await ImportAsync("high/", Servers(12, static i => i % 2 == 0 ? $$"""{ "Host": "h{{i}}" }""" : $$"""{ "Host": "h{{i}}", "Port": {{i}} }"""));
-        string old = Servers(11, static _ => """{ "Host": "old", "Port": 81 }""");
 
-        Assert.All([Read(old, "high/"), Manage(old, "high/")], root =>
-        {
-            Assert.Equal(string.Join(',', Enumerable.Range(0, 12).Select(static i => $"h{i}  {(i % 2 == 0 ? 80 : i)}")), ServersOf(root));
-            Assert.Equal(("h10", null), (root["Servers:10:Host"], root["Servers:10:Port"]));
-            Assert.Equal(ServersOf(root), ServersOf(new ConfigurationBuilder().AddInMemoryCollection(root.AsEnumerable()).Build()));
-        });
+        ConfigurationManager root = Manage(Servers(11, static _ => """{ "Host": "old", "Port": 81 }"""), "high/");
+
+        Assert.Equal(string.Join(',', Enumerable.Range(0, 12).Select(static i => $"h{i}  {(i % 2 == 0 ? 80 : i)}")), ServersOf(root));
+        Assert.Equal(("h10", null), (root["Servers:10:Host"], root["Servers:10:Port"]));
 
         static string Servers(int count, Func<int, string> item) => $$"""{ "Servers": [{{string.Join(',', Enumerable.Range(0, count).Select(item))}}] }""";
     }
 
-    [Fact]
-    public async Task A_later_source_still_changes_a_part_of_a_replacing_item()
+    [Theory]
+    [InlineData("Servers:0:Port", "82", "new  82")]
+    [InlineData("Servers:00:Host", "later", "later  80")]
+    public async Task A_later_source_changes_a_replacing_item_and_adds_none(string name, string value, string servers)
     {
-        await ImportAsync("high/", """{ "Servers": [{ "Host": "new" }] }""");
+        await ImportAsync("high/", OneServer);
         ConfigurationManager root = Manage(TwoServers, "high/");
 
-        root.AddInMemoryCollection([new("Servers:0:Port", "82")]);
+        root.AddInMemoryCollection([new(name, value)]);
 
-        Assert.Equal("new  82", ServersOf(root));
+        Assert.Equal(servers, ServersOf(root));
+    }
+
+    [Fact]
+    public async Task A_later_copy_of_the_settings_adds_no_item_once_the_import_has_all_properties()
+    {
+        await ImportAsync("high/", OneServer);
+        ConfigurationManager root = Manage(TwoServers, "high/");
+        root.AddInMemoryCollection([.. root.AsEnumerable().Where(static setting => setting.Value == "new")]);
+
+        await ImportAsync("high/", """{ "Servers": [{ "Host": "new", "Password": "own", "Port": 82 }] }""");
+        await ProviderOf(root).ReloadAsync(Token);
+
+        Assert.Equal("new own 82", ServersOf(root));
+    }
+
+    [Fact]
+    public async Task Code_can_assign_to_a_listed_item()
+    {
+        await ImportAsync("high/", OneServer);
+        ConfigurationManager root = Manage(TwoServers, "high/");
+
+        Assert.Single(root.GetSection("Servers").GetChildren())["Password"] = "vault";
+
+        Assert.Equal("new vault 80", ServersOf(root));
+    }
+
+    [Fact]
+    public async Task A_chained_configuration_lists_a_replacing_item_once_and_without_the_old_properties()
+    {
+        await ImportAsync("high/", OneServer);
+
+        IConfigurationRoot outer = new ConfigurationBuilder()
+            .AddConfiguration(Read(TwoServers, "high/")).AddInMemoryCollection([new("Servers:0:Port", "82")]).Build();
+
+        Assert.Equal("new  82", ServersOf(outer));
     }
 
     [Fact]
     public async Task An_item_inherits_nothing_from_the_whole_list_of_an_earlier_provider()
     {
-        await ImportAsync("low/", """{ "Servers": [{ "Host": "low", "Port": 82 }] }""");
-        await ImportAsync("high/", """{ "Servers": [{ "Host": "new" }] }""");
+        await ImportAsync("low/", """{ "Servers": [{ "Host": "low", "Password": "low" }] }""");
+        await ImportAsync("high/", OneServer);
         using ConfigurationManager root = Manage(TwoServers, "low/");
-        Assert.Equal("low  82", ServersOf(root));
+        Assert.Equal("low low 80", ServersOf(root));
 
         root.AddEtcd(Layers("high/"));
 
         Assert.Equal("new  80", ServersOf(root));
+        Assert.All(["Servers:0:Password", "Servers:0:Port", "Servers:1:Host"], name => Assert.Null(root[name]));
     }
 
     [Fact]
