@@ -23,8 +23,8 @@ public abstract class LiveComponent : ComponentBase, IDisposable
     }
 
     /// <summary>Reads and renders periodically. See <see cref="Polling.RunAsync"/>.</summary>
-    private protected void Poll(Func<Task> read, TimeSpan? interval = null, int restPerRead = 0) =>
-        _ = Polling.RunAsync(read, StateHasChanged, Closed, interval, restPerRead);
+    private protected void Poll(Func<Task> read, TimeSpan? interval = null, Func<bool>? restsIf = null) =>
+        _ = Polling.RunAsync(read, StateHasChanged, Closed, interval, restsIf);
 
     /// <summary>Renders periodically, for what changes with time alone, such as an age.</summary>
     private protected void RedrawPeriodically() => Poll(static () => Task.CompletedTask);

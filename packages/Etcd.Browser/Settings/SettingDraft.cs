@@ -38,7 +38,7 @@ public sealed class SettingDraft(string folder) : Draft(folder)
     /// </summary>
     public bool? NeedsChoice { get; set; }
 
-    public bool IsDocument => Path.GetExtension(Name).ToUpperInvariant() is ".JSON" or ".YAML" or ".YML";
+    public bool IsDocument => HasDocumentExtension(Name);
 
     public bool IsNew { get; private init; } = true;
 
@@ -72,6 +72,8 @@ public sealed class SettingDraft(string folder) : Draft(folder)
         draft.Text = draft._originalText ?? "";
         return draft;
     }
+
+    public static bool HasDocumentExtension(string key) => Path.GetExtension(key).ToUpperInvariant() is ".JSON" or ".YAML" or ".YML";
 
     /// <summary>Whether a setting is only a part of its key's value.</summary>
     public static bool IsInDocument(EtcdEffectiveSetting setting) => KeyNameOf(setting) != setting.Name;

@@ -37,7 +37,7 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
     public async Task<SettingsView> ReadAsync(bool withHistory, CancellationToken cancellationToken)
     {
         int forgotten = _forgotten;
-        // Reports do not name a value format, so the key's extension decides.
+        // EtcdInstanceReport does not expose the instances' formats, so the key's extension decides, and the page says so.
         var source = new EtcdConfigurationSource();
         string[] visible = [.. Visible];
         foreach (string layer in visible)

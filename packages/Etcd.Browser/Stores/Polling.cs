@@ -9,6 +9,8 @@ namespace Etcd.Browser.Stores;
 /// </summary>
 internal sealed partial class Polling(ILogger<Polling> logger) : CircuitHandler
 {
+    private const int RestPerRead = 10;
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RestMax = TimeSpan.FromMinutes(1);
 
@@ -19,13 +21,14 @@ internal sealed partial class Polling(ILogger<Polling> logger) : CircuitHandler
     /// <param name="render">Shows it.</param>
     /// <param name="cancellationToken">Cancelled when the part is closed.</param>
     /// <param name="interval">The pause between reads; two seconds by default.</param>
-    /// <param name="restPerRead">Extends the pause by this multiple of the last read's duration, so that large reads do not keep a member busy.</param>
-    public async Task RunAsync(Func<Task> read, Action render, CancellationToken cancellationToken, TimeSpan? interval = null, int restPerRead = 0)
+    /// <param name="restsIf">Whether the last read succeeded. If so, its cost extends the pause, so that it keeps no member busy.</param>
+    public async Task RunAsync(
+        Func<Task> read, Action render, CancellationToken cancellationToken, TimeSpan? interval = null, Func<bool>? restsIf = null)
     {
         using IDisposable untraced = Untraced.Begin();
         try
         {
-            for (TimeSpan rest = default; ;)
+            for (TimeSpan rest = default, previous = default; ;)
             {
                 await Task.Delay((interval ?? Interval) + (rest < RestMax ? rest : RestMax), cancellationToken);
                 if (_isDisconnected)
@@ -33,7 +36,9 @@ internal sealed partial class Polling(ILogger<Polling> logger) : CircuitHandler
 
                 long start = Stopwatch.GetTimestamp();
                 await TryAsync(read, cancellationToken);
-                rest = Stopwatch.GetElapsedTime(start) * restPerRead;
+                TimeSpan cost = restsIf?.Invoke() == true ? Stopwatch.GetElapsedTime(start) : default;
+                // The shorter of two reads counts, because one that succeeds may still have waited for an outage to end.
+                (rest, previous) = ((cost < previous ? cost : previous) * RestPerRead, cost);
                 render();
             }
         }

@@ -1,3 +1,4 @@
+using System.Text;
 using Etcd.Client;
 using Etcd.TestKit.Processes;
 using Microsoft.Playwright;
@@ -13,6 +14,25 @@ public sealed class KeysPageTests(KeyBrowserFixture store) : IClassFixture<KeyBr
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     private IEtcdKv Kv => store.Client.Kv;
+
+    [Fact]
+    public async Task Leaving_the_page_does_not_wait_for_the_tab_to_release_a_script()
+    {
+        IPage page = await store.OpenAsync("health");
+        List<string> received = [];
+        page.WebSocket += (_, socket) => socket.FrameReceived += (_, frame) => received.Add(Encoding.UTF8.GetString(frame.Binary ?? []));
+        await page.GotoAsync($"{store.Address}/keys");
+        await page.WaitForFunctionAsync("""
+            () => document.querySelector('[role=tree]')?.dispatchEvent(new KeyboardEvent('keydown', { key: 'Home', cancelable: true })) === false
+            """);
+        int before = received.Count;
+
+        await page.GetByRole(AriaRole.Link, new() { Name = "Users" }).ClickAsync();
+        await Expect(page.GetByText("Authentication is disabled")).ToBeVisibleAsync();
+
+        // A tab that is closing never responds to this call.
+        Assert.DoesNotContain(received[before..], static frame => frame.Contains("disposeJSObjectReference", StringComparison.Ordinal));
+    }
 
     [Fact]
     public async Task The_tree_opens_folders_and_shows_changes_as_they_happen()

@@ -243,7 +243,7 @@ public sealed class ReviewedWritePageTests(KeyBrowserFixture store) : IClassFixt
         proxy.Reset();
 
         await page.Slider.FocusAsync();
-        await Expect(page.GetByRole(AriaRole.Alert)).ToBeVisibleAsync();
+        await Expect(page.GetByRole(AriaRole.Main).GetByRole(AriaRole.Alert)).ToBeVisibleAsync();
         Assert.Equal(1, await page.Value.CountAsync());
         await page.GetByLabel("Filter by prefix").FillAsync("x");
         await Expect(page.Button("Try again")).ToBeVisibleAsync();

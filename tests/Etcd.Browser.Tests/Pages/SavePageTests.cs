@@ -143,6 +143,21 @@ public sealed class SavePageTests(KeyBrowserFixture store) : IClassFixture<KeyBr
         async Task<float> TopAsync(string name) => (await page.GetByRole(AriaRole.Region, new() { Name = name }).BoundingBoxAsync())!.Y;
     }
 
+    [Fact]
+    public async Task A_flag_in_a_document_is_not_shown_as_applied_without_the_format_that_it_needs()
+    {
+        IPage page = await StartAsync();
+        await Expect(page.GetByRole(AriaRole.Note)).ToHaveCountAsync(0);
+
+        await PutAsync("FeatureManagement.json", """{"Gamma": true}""");
+
+        await UntilAsync(() => Running["FeatureManagement.json"] is not null, "the instance to read the document as text");
+        Assert.Null(Running["FeatureManagement:Gamma"]);
+        await Expect(page.GetByRole(AriaRole.Switch, new() { Name = "Gamma" })).ToBeVisibleAsync();
+        string note = Assert.Single(await page.GetByRole(AriaRole.Note).AllInnerTextsAsync());
+        Assert.Contains($"{_layer}FeatureManagement.json apply only", note, StringComparison.Ordinal);
+    }
+
     private static async Task EditAsync(IPage page, string name, string value)
     {
         // The page behind a dialog that is still closing ignores clicks.
