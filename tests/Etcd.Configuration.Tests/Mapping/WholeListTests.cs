@@ -103,6 +103,14 @@ public sealed class WholeListTests(ConfigurationServerFixture etcd) : Configurat
     }
 
     [Fact]
+    public async Task Without_a_host_an_item_keeps_the_defaults_that_no_source_sets()
+    {
+        await ImportAsync("high/", OneServer);
+
+        Assert.Equal("new  80", ServersOf(Read("""{ "Servers": [{ "Host": "old", "Password": "hush" }, { "Host": "other" }] }""", "high/")));
+    }
+
+    [Fact]
     public async Task Replacing_items_keep_their_order_and_can_be_read_by_index()
     {
         await ImportAsync("high/", Servers(12, static i => i % 2 == 0 ? $$"""{ "Host": "h{{i}}" }""" : $$"""{ "Host": "h{{i}}", "Port": {{i}} }"""));
