@@ -11,23 +11,11 @@ internal class BystanderMutation : VolumeMutation
     protected static LifecycleDecision Removed { get; } = new(LifecycleStep.Withdraw, "a peer has its ID as removed") { Fault = HistoryFault.Removed };
 }
 
-/// <summary>
-/// <c>recover</c> overlooks the archive's writer: the second deployment sees nothing that the first writes after a process's
-/// first look.
-/// </summary>
+/// <summary>The second deployment's <c>recover</c> overlooks an idle writer: it sees no marks, which are all that such a writer adds and deletes.</summary>
 internal sealed class OverlookArchiveWriter : BystanderMutation
 {
-    private readonly Dictionary<string, (HostProcess Writer, long At)> _written = [];
-    private readonly Dictionary<HostProcess, long> _firstListed = [];
-    private long _writes;
-
-    public override void OnArchived(HostProcess writer, string name) => _written[name] = (writer, ++_writes);
-
-    public override bool Lists(HostProcess reader, string name)
-    {
-        _firstListed.TryAdd(reader, _writes);
-        return !reader.IsOfSecond || !_written.TryGetValue(name, out (HostProcess Writer, long At) write) || write.Writer.IsOfSecond || write.At <= _firstListed[reader];
-    }
+    public override bool Lists(HostProcess reader, string name) =>
+        !(reader.IsOfSecond && reader.Host.Name == "recover" && name.Contains("/marks/", StringComparison.Ordinal));
 }
 
 /// <summary>The members, or else <c>recover</c>, see only the timelines of their own deployment.</summary>
