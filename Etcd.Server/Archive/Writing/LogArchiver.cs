@@ -28,10 +28,11 @@ internal sealed class LogArchiver : IDisposable
     private long _revision;
     private long _second;
     private bool _endsRedacted;
+    private Task? _anchor;
 
     /// <summary>
-    /// Begins a timeline's log with the last entry of its first state. That entry lets the next leader prove that its log continues
-    /// this one.
+    /// Begins a timeline's log with the last entry of its first state. That entry, or else an anchor after it, lets the next leader prove
+    /// that its log continues this one.
     /// </summary>
     /// <exception cref="WalException">The WAL segment with this entry has been purged.</exception>
     public LogArchiver(ArchiveDependencies dependencies, TimelineName timeline, FullStateName first)
@@ -46,6 +47,7 @@ internal sealed class LogArchiver : IDisposable
     {
         LogChunkName end = timeline.Chunks.MaxBy(static p => p.Last.Value);
         (_dependencies, Timeline, _begins, _revision, _second) = (dependencies, timeline.Name, timeline.States[0].Index, end.Revision, end.Second);
+        HasRequest = true;
         _tail = new WalTailReader(dependencies.Files, dependencies.LogFolder, end.Last.Next);
         _abandonment = dependencies.Abandoned.Register(_tail.Dispose);
     }
@@ -60,6 +62,9 @@ internal sealed class LogArchiver : IDisposable
     /// That entry ends the timeline and tells readers until when the timeline is valid. A new timeline must begin.
     /// </summary>
     public bool HasEnded { get; private set; }
+
+    /// <summary>Whether the timeline has a request, without which no other member can recognize it (<see cref="LogComparison"/>).</summary>
+    public bool HasRequest { get; private set; }
 
     /// <summary>The last entry that was copied.</summary>
     public LogIndex Last => new(_tail.Entries.First.Value - 1);
@@ -113,6 +118,9 @@ internal sealed class LogArchiver : IDisposable
                 _dependencies.Deletes.DeleteUnlessPaused(Timeline.Log + obsolete);
         }
 
+        if (!HasRequest && !hasMore && _anchor is null or { IsFaulted: true })
+            ProposeAnchor();
+
         return hasMore && !HasEnded;
     }
 
@@ -138,6 +146,7 @@ internal sealed class LogArchiver : IDisposable
             else
             {
                 _endsRedacted &= !entry.IsRequest();
+                HasRequest |= entry.IsRequest();
                 yield return _tail.Entries[index];
             }
         }
@@ -148,7 +157,8 @@ internal sealed class LogArchiver : IDisposable
     /// sign in and read, the last unredacted request would eventually be purged from the WAL, and no leader could continue the
     /// timeline.
     /// </summary>
-    private void ProposeAnchor() => _dependencies.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.Alarm, AlarmCommands.List())).MayFailLate();
+    private void ProposeAnchor() =>
+        _anchor = _dependencies.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.Alarm, AlarmCommands.List())).MayFailLate();
 
     private void Write(LogChunkName name, ReadOnlyMemory<byte> content)
     {

@@ -91,7 +91,8 @@ internal sealed class TimelineWriter : IDisposable
             return false;
         }
 
-        bool hasNewState = _written is { Hashes.IsCompleted: true } && CompleteState();
+        // A lineage that the next leader could not recognize must not count as a history yet. At a stop, the backup matters more.
+        bool hasNewState = _copy.HasRequest && _written is { Hashes.IsCompleted: true } && CompleteState();
         if (answered is not null)
             _confirmation = null;
 
