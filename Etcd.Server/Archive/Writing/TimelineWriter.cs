@@ -91,8 +91,7 @@ internal sealed class TimelineWriter : IDisposable
             return false;
         }
 
-        // A lineage that the next leader could not recognize must not count as a history yet. At a stop, the backup matters more.
-        bool hasNewState = _copy.HasRequest && _written is { Hashes.IsCompleted: true } && CompleteState();
+        bool hasNewState = _written is { Hashes.IsCompleted: true } && CompleteState();
         if (answered is not null)
             _confirmation = null;
 
@@ -174,6 +173,10 @@ internal sealed class TimelineWriter : IDisposable
 
     private bool CompleteState()
     {
+        // A timeline that the next leader could not recognize must not count as a history yet.
+        if (!_copy.HasRequest)
+            return false;
+
         // A state is complete only once the archived log reaches it. This also excludes a state that was exported after the live
         // restore that ends this timeline.
         if (_written is not { } state || _copy.Last < state.Name.Index || (_copy.HasEnded && _copy.Last == state.Name.Index))
