@@ -345,7 +345,7 @@ internal sealed class CallExecutor
         if (state.LastFailure is { Advice: RetryAdvice.AfterPause } refusal)
             await BackOffAsync(state, refusal, cancellation).ConfigureAwait(false);
         if (state.LastFailure is { } last && Now >= state.Deadline)
-            throw last;
+            throw state.IsRenewingToken ? ErrorMapper.TimedOutBeforeSignIn(last) : last;
         Endpoint? endpoint = null;
         CallHeaders? headers = null;
         try
@@ -403,10 +403,10 @@ internal sealed class CallExecutor
         return state.IsOutOfTime ? throw refusal : Task.Delay(pause, _options.TimeProvider.ForRetries, cancellation);
     }
 
-    // No pause while an untried endpoint is left, and never past the call's deadline.
+    // No pause while an untried endpoint or token is left, and never past the call's deadline.
     private TimeSpan PauseBefore(CallState state)
     {
-        if (_pool.HasUntried(state.Tried) || state.LastFailure is { Advice: RetryAdvice.AfterPause })
+        if (_pool.HasUntried(state.Tried) || state.IsRenewingToken || state.LastFailure is { Advice: RetryAdvice.AfterPause })
             return TimeSpan.Zero;
         TimeSpan pause = NextBackoff(state);
         TimeSpan left = state.Deadline - Now;

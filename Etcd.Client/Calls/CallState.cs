@@ -45,6 +45,12 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
 
     public EtcdException? LastFailure { get; private set; }
 
+    /// <summary>
+    /// Whether the next attempt is the first with a new token. A member forgets its tokens when it restarts, so the refusal says nothing
+    /// about the credentials, and must not be the call's result if its time runs out.
+    /// </summary>
+    public bool IsRenewingToken { get; private set; }
+
     /// <summary>Whether a member may have carried out an attempt that failed.</summary>
     protected bool MayHaveArrived { get; private set; }
 
@@ -71,7 +77,12 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
     /// <summary>Whether this call may be retried after the failure.</summary>
     public bool MayRetry(Exception? exception, TokenSource tokens, EndpointPool pool, DateTime now)
     {
-        if (exception is not EtcdException failure || now >= Deadline)
+        if (exception is not EtcdException failure)
+            return false;
+        IsRenewingToken = failure is EtcdAuthException { Advice: RetryAdvice.WithNewToken } && tokens.CanRenew && _newTokens == 0;
+        if (IsRenewingToken)
+            return MayRenew(failure, canRenewToken: true);
+        if (now >= Deadline)
             return false;
         return failure.Advice switch
         {

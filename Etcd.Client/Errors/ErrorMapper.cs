@@ -100,6 +100,15 @@ internal static class ErrorMapper
     public static EtcdException TimedOut(EtcdException timeout, EtcdException reason) =>
         Make(Failure.Of(timeout) with { Message = $"{timeout.Message} An earlier attempt failed: {reason.Message}", Limit = reason.Limit });
 
+    /// <summary>Creates the exception for a call that has no time left to replace its refused token.</summary>
+    public static EtcdException TimedOutBeforeSignIn(EtcdException refusal) => Make(Failure.Of(refusal) with
+    {
+        Message = "The call timed out before it could sign in again.",
+        Code = StatusCode.DeadlineExceeded,
+        ErrorId = null,
+        IsTransient = true,
+    });
+
     /// <summary>Creates the exception for an attempt that was cancelled because its endpoint hangs.</summary>
     public static EtcdException Hung(string endpoint, bool changes) => Make(new Failure
     {

@@ -36,6 +36,7 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
         DateTime deadline = _callExecutor.DeadlineOf(new EtcdCallOptions { Timeout = timeout });
         bool requireLeader = options?.RequireLeader ?? connection.Options.RequireLeader;
         var tried = new List<Endpoint>();
+        bool mayRenewToken = connection.Tokens.CanRenew && connection.Options.Retry.MaxRetries != 0;
         while (true)
         {
             Endpoint picked = endpoint is null ? connection.Pool.Enter(tried) : connection.Pool.EnterAt(endpoint);
@@ -45,6 +46,12 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
             {
                 await snapshot.OpenAsync(connection.CallExecutor, requireLeader, deadline, cancellationToken).ConfigureAwait(false);
                 return snapshot;
+            }
+            catch (EtcdException e) when (mayRenewToken && e.Advice == RetryAdvice.WithNewToken)
+            {
+                mayRenewToken = false;
+                tried.Remove(picked);
+                await snapshot.DisposeAsync().ConfigureAwait(false);
             }
             catch (EtcdException e) when (endpoint is null && e.Advice != RetryAdvice.No && connection.Pool.HasUntried(tried))
             {

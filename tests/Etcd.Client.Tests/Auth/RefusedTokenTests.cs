@@ -2,8 +2,11 @@ using System.Globalization;
 using Etcd.Client.Tests.Suites;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.TestKit;
+using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.Client.Tests.Auth;
 
@@ -12,6 +15,7 @@ public sealed class RefusedTokenTests : ClientSuite
 {
     private string _url = "";
     private int _refusalsLeft = 6;
+    private bool _isInOutage;
 
     protected override string Url => _url;
 
@@ -59,6 +63,51 @@ public sealed class RefusedTokenTests : ClientSuite
         await CallAsync(client, watches);
     }
 
+    [Fact]
+    public async Task A_token_that_is_refused_after_an_outage_is_replaced_without_a_pause()
+    {
+        (_isInOutage, _refusalsLeft) = (true, 2);
+        await StartServerAsync(EtcdErrors.InvalidAuthToken);
+        EtcdClient client = NewClient(
+            $"Endpoints={Url};Username=app;Password=p", static options => options.Retry.BaseDelay = options.Retry.MaxDelay = TimeSpan.FromHours(1));
+
+        await CallAsync(client, watches: false);
+
+        Assert.True(_refusalsLeft < 0);
+    }
+
+    [Fact]
+    public async Task A_call_whose_time_runs_out_before_it_has_a_new_token_times_out()
+    {
+        _refusalsLeft = 1;
+        await StartServerAsync(EtcdErrors.InvalidAuthToken);
+        var timeout = TimeSpan.FromSeconds(1);
+        var log = FakeLogCollector.Create(new() { OutputSink = OutlastTheCallBeforeItsRetry });
+        EtcdClient client = Keep(new EtcdClient(EtcdClientOptions.Parse($"Endpoints={Url};Username=app;Password=p"), log.Factory));
+
+        await Assert.ThrowsAsync<EtcdTimeoutException>(async () => await client.Kv.GetAsync("k", new() { Timeout = timeout }, Token));
+
+        void OutlastTheCallBeforeItsRetry(string message)
+        {
+            DateTime afterDeadline = DateTime.UtcNow + timeout;
+            if (message.Contains(EtcdErrors.InvalidAuthToken.Text, StringComparison.Ordinal))
+                SpinWait.SpinUntil(() => DateTime.UtcNow > afterDeadline);
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_snapshot_replaces_an_expired_token(bool namesEndpoint)
+    {
+        _refusalsLeft = 1;
+        EtcdClient client = await ConnectAsync(EtcdErrors.InvalidAuthToken, "Username=app;Password=p");
+
+        Keep(await client.Maintenance.SnapshotAsync(namesEndpoint ? Url : null, null, Token));
+
+        Assert.True(_refusalsLeft < 0);
+    }
+
     private async Task CallAsync(EtcdClient client, bool watches)
     {
         if (watches)
@@ -67,9 +116,12 @@ public sealed class RefusedTokenTests : ClientSuite
             await client.Kv.GetAsync("k", null, Token);
     }
 
+    private async Task StartServerAsync(EtcdError refusal) =>
+        _url = Keep(await ScriptedServer.StartAsync(HttpProtocols.Http2, http => RespondAsync(http, refusal), Token)).Url;
+
     private async Task<EtcdClient> ConnectAsync(EtcdError refusal, string credentials)
     {
-        _url = Keep(await ScriptedServer.StartAsync(HttpProtocols.Http2, http => RespondAsync(http, refusal), Token)).Url;
+        await StartServerAsync(refusal);
         return NewClient($"Endpoints={Url};{credentials}", static options => options.Retry.BaseDelay = TimeSpan.FromMilliseconds(1));
     }
 
@@ -83,14 +135,19 @@ public sealed class RefusedTokenTests : ClientSuite
         }
         else if (Interlocked.Decrement(ref _refusalsLeft) >= 0)
         {
+            (refusal, _isInOutage) = (_isInOutage ? EtcdErrors.NoLeader : refusal, false);
             http.Response.ContentType = "application/grpc";
             http.Response.Headers.GrpcStatus = ((int)refusal.Code).ToString(CultureInfo.InvariantCulture);
             http.Response.Headers.GrpcMessage = refusal.Text;
         }
         else
         {
-            bool isWatch = http.Request.Path == "/etcdserverpb.Watch/Watch";
-            await ScriptedServer.RespondAsync(http, isWatch ? new WatchResponse { Header = header, Created = true } : new RangeResponse { Header = header });
+            await ScriptedServer.RespondAsync(http, http.Request.Path.Value switch
+            {
+                "/etcdserverpb.Watch/Watch" => new WatchResponse { Header = header, Created = true },
+                "/etcdserverpb.Maintenance/Snapshot" => new SnapshotResponse { Header = header, RemainingBytes = 1, Blob = ByteString.CopyFromUtf8("a") },
+                _ => new RangeResponse { Header = header },
+            });
             await http.Request.Body.CopyToAsync(Stream.Null);
         }
     }
