@@ -7,7 +7,7 @@ namespace Etcd.Browser.Stores;
 /// Refreshes the parts of one open page periodically, on the page's synchronization context. It pauses while the web browser is disconnected,
 /// because Blazor keeps a closed page for minutes.
 /// </summary>
-internal sealed partial class Polling(ILogger<Polling> logger) : CircuitHandler
+internal sealed partial class Polling(Store store, ILogger<Polling> logger) : CircuitHandler
 {
     private const int RestPerRead = 10;
 
@@ -35,7 +35,10 @@ internal sealed partial class Polling(ILogger<Polling> logger) : CircuitHandler
                     continue;
 
                 long start = Stopwatch.GetTimestamp();
-                await TryAsync(read, cancellationToken);
+                // Each try of a rejected password would delay that user's real sign-ins.
+                if (!store.IsRefused)
+                    await TryAsync(read, cancellationToken);
+
                 TimeSpan cost = restsIf?.Invoke() == true ? Stopwatch.GetElapsedTime(start) : default;
                 // The shorter of two reads counts, because one that succeeds may still have waited for an outage to end.
                 (rest, previous) = ((cost < previous ? cost : previous) * RestPerRead, cost);

@@ -55,6 +55,9 @@ internal sealed class Store(EtcdBrowserOptions options, Sessions sessions, Authe
     /// <summary>Whether the visitor has signed in with a user of their own.</summary>
     public bool IsSignedIn => User is not null && !IsSharedUser;
 
+    /// <summary>Whether the cluster no longer accepts the credentials with which the page was opened. That lasts until a reload.</summary>
+    public bool IsRefused { get; private set; }
+
     /// <summary>The name that a visitor who is not signed in has typed.</summary>
     public string? VisitorName { get; set; }
 
@@ -129,10 +132,9 @@ internal sealed class Store(EtcdBrowserOptions options, Sessions sessions, Authe
         }
         catch (EtcdException e)
         {
-            // The page's own requests report the cause. Only a token can become valid again without a reload. A denial means that a
-            // role was revoked during the read.
-            if (e is EtcdAuthException { ErrorId: not EtcdErrorId.PermissionDenied } && Token is null)
-                _accessUser = null;
+            // The page's own requests report any other cause. Credentials from a file or from single sign-on can become valid again.
+            IsRefused = (e.ErrorId == EtcdErrorId.AuthFailed && Connection.Password is not null)
+                || (e.ErrorId == EtcdErrorId.InvalidAuthToken && Connection.Token is not null);
         }
     }
 

@@ -72,6 +72,48 @@ public sealed class SignInTests
     }
 
     [Fact]
+    public async Task An_open_page_stops_trying_a_changed_password_and_says_so()
+    {
+        await using KeyBrowserFixture store = await WithUsersAsync("secret");
+        await store.Etcd.AddUserAsync("ann", "old", EtcdRange.All, EtcdPermissionType.Read, Cancel);
+        IPage hers = await store.OpenAsync("locks");
+        await hers.SignInAsync("ann", "old");
+        await Expect(hers.GetByRole(AriaRole.Heading).First).ToContainTextAsync("Locks");
+        IPage roots = await hers.Context.Browser!.NewPageAsync();
+        await roots.GotoAsync($"{store.Address}/locks");
+        await roots.SignInAsync("root", "secret");
+
+        await store.Client.Auth.ChangePasswordAsync("ann", "new", null, Cancel);
+        await Expect(hers.GetByText("no longer accepts your session")).ToBeVisibleAsync();
+
+        // Root's page polls as often as hers would.
+        await ExpectLockAsync(roots, "first");
+        await ExpectLockAsync(roots, "second");
+        string rejected = await RejectedSignInsAsync();
+        await ExpectLockAsync(roots, "third");
+        await ExpectLockAsync(roots, "fourth");
+        Assert.Equal(rejected, await RejectedSignInsAsync());
+
+        await hers.GetByRole(AriaRole.Link, new() { Name = "Sign in again" }).ClickAsync();
+        await hers.SignInAsync("ann", "new");
+        await ExpectLockAsync(hers, "fifth");
+
+        async Task ExpectLockAsync(IPage page, string name)
+        {
+            EtcdLeaseId lease = (await store.Client.Leases.GrantAsync(TimeSpan.FromHours(1), cancellationToken: Cancel)).Id;
+            await store.Client.Kv.PutAsync($"{name}/{lease}", "", new EtcdPutOptions { Lease = lease }, Cancel);
+            await Expect(page.GetByRole(AriaRole.Main)).ToContainTextAsync(name);
+        }
+
+        async Task<string> RejectedSignInsAsync()
+        {
+            using var http = new HttpClient();
+            string metrics = await http.GetStringAsync($"{store.Etcd.Url}/metrics", Cancel);
+            return Assert.Single(metrics.Split('\n'), static line => line.Contains("""grpc_code="InvalidArgument",grpc_method="Authenticate",""", StringComparison.Ordinal));
+        }
+    }
+
+    [Fact]
     public async Task An_open_page_gets_no_values_once_its_access_has_ended()
     {
         await using KeyBrowserFixture store = await WithUsersAsync("secret");
