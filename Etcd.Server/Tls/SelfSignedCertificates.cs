@@ -4,6 +4,7 @@ using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
 using Etcd.Server.Io.Os;
 using Etcd.Server.Primitives;
+using Etcd.Server.Tls.Trust;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Tls;
@@ -69,7 +70,7 @@ internal static class SelfSignedCertificates
     {
         try
         {
-            using var present = X509Certificate2.CreateFromPemFile(certFile, keyFile);
+            using X509Certificate2 present = PemFiles.WithKey(certFile, File.ReadAllText(certFile), File.ReadAllText(keyFile));
             return present.NotAfter.ToUniversalTime() > now.UtcDateTime;
         }
         catch (Exception e)

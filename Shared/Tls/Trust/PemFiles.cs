@@ -70,16 +70,27 @@ internal static class PemFiles
     {
         try
         {
-            return X509Certificate2.CreateFromPem(WithoutMarks(pem), WithoutMarks(keyPem));
+            var certificate = X509Certificate2.CreateFromPem(WithoutMarks(pem), WithoutMarks(keyPem));
+            using ECDsa? key = certificate.GetECDsaPrivateKey();
+            RequireMatchingHalves(key);
+            return certificate;
         }
         catch (Exception e) when (e is ArgumentException or CryptographicException)
         {
             string cause = Certificates(file, pem)[0].GetKeyAlgorithm() == Ed25519
                 ? ".NET cannot use an Ed25519 key for TLS; issue the certificate with an ECDSA or RSA key"
-                : "the private key does not match the certificate, or is not unencrypted PEM";
+                : "the private key does not match the certificate, is corrupt, or is not unencrypted PEM";
             // No inner exception: clients report the innermost message.
             throw new CryptographicException($"{file}: {cause}");
         }
+    }
+
+    /// <summary>An EC key's file has both halves, and .NET does not check that they belong together. A corrupt one signs, but wrongly.</summary>
+    public static void RequireMatchingHalves(ECDsa? key)
+    {
+        byte[] hash = SHA256.HashData("probe"u8);
+        if (key is not null && !key.VerifyHash(hash, key.SignHash(hash)))
+            throw new CryptographicException("the private key is corrupt");
     }
 
     /// <summary>

@@ -2,6 +2,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Etcd.Server.Io.Os;
+using Etcd.Server.Tls.Trust;
 
 namespace Aspire.Hosting.Connections;
 
@@ -43,7 +44,7 @@ internal sealed class ClusterCertificates(string folder)
 
         try
         {
-            using var member = X509Certificate2.CreateFromPemFile(CertFile, KeyFile);
+            using X509Certificate2 member = PemFiles.WithKey(CertFile, File.ReadAllText(CertFile), File.ReadAllText(KeyFile));
             return member.NotAfter > then.LocalDateTime;
         }
         catch (CryptographicException)

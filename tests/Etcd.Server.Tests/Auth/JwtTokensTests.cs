@@ -43,6 +43,16 @@ public sealed class JwtTokensTests
         Assert.Throws<FormatException>(() => JwtKeys.Make(algorithm, KeyPair(algorithm, other: true).Open, secret));
     }
 
+    [Fact]
+    public void A_corrupt_private_key_is_refused_before_it_signs_invalid_tokens()
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        byte[] encoded = key.ExportECPrivateKey();
+        encoded[encoded.AsSpan().IndexOf(key.ExportParameters(includePrivateParameters: true).D) + 16] ^= 1;
+
+        Assert.Throws<FormatException>(() => JwtKeys.Make("ES256", null, PemEncoding.WriteUtf8("EC PRIVATE KEY"u8, encoded)));
+    }
+
     [Theory]
     [InlineData("utf-8")]
     [InlineData("utf-16")]

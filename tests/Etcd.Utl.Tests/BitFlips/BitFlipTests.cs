@@ -57,6 +57,7 @@ public sealed partial class BitFlipTests(ITestOutputHelper output)
     [InlineData(Origin.Lone, "archive", "Z-", -1)]
     [InlineData(Origin.Lone, ".jwks", "\"kid\":\"", 7)]
     [InlineData(Origin.Lone, ".jwks", "}]}", 3)]
+    [InlineData(Origin.Lone, "key.pem", "MHcCAQEEI", 20)]
     [InlineData(Origin.Lone, "MANIFEST", "etcdnMAN", 8)]
     [InlineData(Origin.Lone, "db", "This is", 0)]
     [InlineData(Origin.Restored, "db", StoppedSiteImage.Marker, 0)]
