@@ -108,6 +108,20 @@ public sealed class RefusedTokenTests : ClientSuite
         Assert.True(_refusalsLeft < 0);
     }
 
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(5, 2)]
+    public async Task A_snapshot_replaces_its_token_once_and_only_if_it_may_retry(int maxRetries, int attempts)
+    {
+        int refusals = _refusalsLeft;
+        await StartServerAsync(EtcdErrors.InvalidAuthToken);
+        EtcdClient client = NewClient($"Endpoints={Url};Username=app;Password=p", options => options.Retry.MaxRetries = maxRetries);
+
+        await Assert.ThrowsAsync<EtcdAuthException>(async () => await client.Maintenance.SnapshotAsync(null, null, Token));
+
+        Assert.Equal(attempts, refusals - _refusalsLeft);
+    }
+
     private async Task CallAsync(EtcdClient client, bool watches)
     {
         if (watches)
