@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Etcd.Server.Primitives;
-using Etcd.Server.Tls.Trust;
 using Microsoft.IdentityModel.Tokens;
 
 namespace Etcd.Server.Auth.Tokens;
@@ -64,7 +63,7 @@ internal static class JwtKeys
         if (secret is null && open is null)
             throw new FormatException("auth: missing key data");
 
-        PemFiles.RequireMatchingHalves(secret as ECDsa);
+        EcKeys.RequireMatchingHalves(secret as ECDsa);
         if (secret is not null && open is not null && !secret.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(open.ExportSubjectPublicKeyInfo()))
             throw new FormatException("auth: public and private keys don't match");
 

@@ -72,7 +72,7 @@ internal static class PemFiles
         {
             var certificate = X509Certificate2.CreateFromPem(WithoutMarks(pem), WithoutMarks(keyPem));
             using ECDsa? key = certificate.GetECDsaPrivateKey();
-            RequireMatchingHalves(key);
+            EcKeys.RequireMatchingHalves(key);
             return certificate;
         }
         catch (Exception e) when (e is ArgumentException or CryptographicException)
@@ -83,14 +83,6 @@ internal static class PemFiles
             // No inner exception: clients report the innermost message.
             throw new CryptographicException($"{file}: {cause}");
         }
-    }
-
-    /// <summary>An EC key's file has both halves, and .NET does not check that they belong together. A corrupt one signs, but wrongly.</summary>
-    public static void RequireMatchingHalves(ECDsa? key)
-    {
-        byte[] hash = SHA256.HashData("probe"u8);
-        if (key is not null && !key.VerifyHash(hash, key.SignHash(hash)))
-            throw new CryptographicException("the private key is corrupt");
     }
 
     /// <summary>
