@@ -21,6 +21,9 @@ public sealed class World : IAsyncDisposable, IThreadPoolWorkItem
     private readonly List<VirtualMember> _members = [];
     private readonly Dictionary<int, VirtualPort> _ports = [];
     private readonly ITestContext _test = TestContext.Current;
+
+    // All seeds share the test's token. Through it, a delay that nobody awaits any more would keep its world alive.
+    private readonly CancellationTokenSource _delays = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
     private readonly int _seed;
     private ExceptionDispatchInfo? _failure;
     private int _turns;
@@ -61,7 +64,7 @@ public sealed class World : IAsyncDisposable, IThreadPoolWorkItem
         return world;
     }
 
-    public Task PassAsync(TimeSpan time) => Task.Delay(time, Clock, _test.CancellationToken);
+    public Task PassAsync(TimeSpan time) => Task.Delay(time, Clock, _delays.Token);
 
     public async ValueTask DisposeAsync()
     {
@@ -75,6 +78,7 @@ public sealed class World : IAsyncDisposable, IThreadPoolWorkItem
         finally
         {
             s_current = null;
+            _delays.Dispose();
         }
 
         _failure?.Throw();

@@ -19,6 +19,7 @@ internal sealed class Deployment(World world, VirtualMember[] cluster, string pr
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(200);
 
     private readonly CancellationTokenSource _end = new();
+    private readonly List<WebApplication> _apps = [];
     private int _generation;
     private Task _rolling = Task.CompletedTask;
     private Task? _traffic;
@@ -91,6 +92,10 @@ internal sealed class Deployment(World world, VirtualMember[] cluster, string pr
         await Task.WhenAll(_rolling, _traffic ?? Task.CompletedTask);
         foreach (Pod pod in Running)
             await pod.StopAsync();
+
+        // Until then, the process-wide list of meter listeners keeps each host alive, and with it the world.
+        foreach (WebApplication app in _apps)
+            await app.DisposeAsync();
     }
 
     private async Task LaunchAsync(Pod pod)
@@ -123,6 +128,7 @@ internal sealed class Deployment(World world, VirtualMember[] cluster, string pr
             builder.Services.AddHostedService<FailingWorker>();
         Configure(builder);
         WebApplication app = pod.App = builder.Build();
+        _apps.Add(app);
         ChangeToken.OnChange(settings.GetReloadToken, () => pod.Seen.Add(pod.Provider.Components.Port.State.Visible.Values.AsReadOnly().GetValueOrDefault("Mode")));
         app.MapGet("/", () => Results.StatusCode(pod.Mode switch { "500" => 500, "401" => 401, _ => 200 }));
         await app.StartAsync(Token);
