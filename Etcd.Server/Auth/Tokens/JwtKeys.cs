@@ -33,7 +33,7 @@ internal static class JwtKeys
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            throw new FormatException("auth: invalid auth options: the key cannot be read", e);
+            throw new FormatException("auth: invalid auth options: the key is corrupt, or is not unencrypted PEM of the kind that sign-method needs", e);
         }
     }
 
