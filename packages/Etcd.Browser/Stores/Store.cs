@@ -132,9 +132,8 @@ internal sealed class Store(EtcdBrowserOptions options, Sessions sessions, Authe
         }
         catch (EtcdException e)
         {
-            // The page's own requests report any other cause. Credentials from a file or from single sign-on can become valid again.
-            IsRefused = (e.ErrorId == EtcdErrorId.AuthFailed && Connection.Password is not null)
-                || (e.ErrorId == EtcdErrorId.InvalidAuthToken && Connection.Token is not null);
+            // The page's own requests report any other cause. A token from a file or from single sign-on can be renewed.
+            IsRefused = e.ErrorId == EtcdErrorId.AuthFailed || (e.ErrorId == EtcdErrorId.InvalidAuthToken && Connection.Token is not null);
         }
     }
 

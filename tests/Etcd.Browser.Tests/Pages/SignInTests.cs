@@ -1,4 +1,5 @@
 using Etcd.Client;
+using Etcd.Testing;
 using Etcd.TestKit.Processes;
 using Microsoft.Playwright;
 using static Etcd.Browser.Tests.Pages.KeyBrowserFixture;
@@ -111,6 +112,28 @@ public sealed class SignInTests
             string metrics = await http.GetStringAsync($"{store.Etcd.Url}/metrics", Cancel);
             return Assert.Single(metrics.Split('\n'), static line => line.Contains("""grpc_code="InvalidArgument",grpc_method="Authenticate",""", StringComparison.Ordinal));
         }
+    }
+
+    [Fact]
+    public async Task A_page_says_so_when_the_shared_password_in_a_file_is_stale()
+    {
+        using var folder = new TempFolder();
+        string file = Path.Combine(folder.Path, "password");
+        await File.WriteAllTextAsync(file, "old", Cancel);
+        await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(new() { RootPassword = "secret" }, Cancel);
+        await etcd.AddUserAsync("shared", "old", EtcdRange.All, EtcdPermissionType.Read, Cancel);
+        await using var store = new KeyBrowserFixture();
+        await store.ShowAsync(endpoint: "", new() { ["ConnectionStrings__etcd"] = $"Endpoints={etcd.Url};Username=shared;PasswordFile={file}" });
+        IPage page = await store.OpenAsync("locks");
+        await Expect(page.GetByRole(AriaRole.Heading).First).ToContainTextAsync("Locks");
+
+        await using EtcdClient root = etcd.CreateClient();
+        await root.Auth.ChangePasswordAsync("shared", "new", null, Cancel);
+        await Expect(page.GetByText("no longer accepts your session")).ToBeVisibleAsync();
+
+        await File.WriteAllTextAsync(file, "new", Cancel);
+        await page.ReloadAsync();
+        await Expect(page.GetByRole(AriaRole.Heading).First).ToContainTextAsync("Locks");
     }
 
     [Fact]
