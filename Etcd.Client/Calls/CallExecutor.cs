@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Testing;
+using Etcd.Protocol.Threading;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Polly;
@@ -78,7 +79,7 @@ internal sealed class CallExecutor
         EtcdException failure;
         try
         {
-            headers = _tokens.Current ?? await _tokens.GetAsync(cancellation).ConfigureAwait(false);
+            headers = _tokens.Current ?? await HeadersAsync(deadline, cancellation).ConfigureAwait(false);
             endpoint = _pool.Enter(options?.Asked);
             options?.Asked?.Add(endpoint);
             bool several = rpc.Repeatable && _pool.Count > 1 && _options.Retry.AttemptTimeout != Timeout.InfiniteTimeSpan;
@@ -138,11 +139,10 @@ internal sealed class CallExecutor
         Endpoint endpoint = _pool.EnterAt(address);
         try
         {
-            DateTime? deadline = null;
+            DateTime deadline = DeadlineOf(options);
             for (bool mayRetry = _tokens.CanRenew && _options.Retry.MaxRetries != 0; ; mayRetry = false)
             {
-                CallHeaders headers = await _tokens.GetAsync(cancellation).ConfigureAwait(false);
-                deadline ??= DeadlineOf(options);
+                CallHeaders headers = await HeadersAsync(deadline, cancellation).ConfigureAwait(false);
                 var callOptions = new CallOptions(headers.For(options?.RequireLeader ?? _options.RequireLeader), deadline, cancellation);
                 try
                 {
@@ -172,7 +172,26 @@ internal sealed class CallExecutor
         }
     }
 
-    /// <summary>Prepares the headers and options for a stream. The caller enters the endpoint.</summary>
+    /// <summary>Gets the headers of a call. The wait for a token counts towards its timeout.</summary>
+    public async ValueTask<CallHeaders> HeadersAsync(DateTime deadline, CancellationToken cancellation)
+    {
+        if (_tokens.Current is { } known)
+            return known;
+        TimeSpan left = deadline - Earlier(Now, deadline);
+        using var timeout = new CancellationTokenSource(left.ForTimer(), _options.TimeProvider.ForDeadlines);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
+        try
+        {
+            return await _tokens.GetAsync(limit.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            throw _tokens.SignsIn && _contact.Outage is { } outage ? ErrorMapper.NotSent(outage) : ErrorMapper.TimedOutWithoutToken(_tokens.SignsIn);
+        }
+    }
+
+    /// <summary>Prepares the headers and options for a stream without a deadline. The caller enters the endpoint.</summary>
     public async ValueTask<(CallHeaders Headers, CallOptions Options)> StreamOptionsAsync(bool requireLeader, CancellationToken cancellation)
     {
         CallHeaders headers = await _tokens.GetAsync(cancellation).ConfigureAwait(false);
@@ -350,7 +369,7 @@ internal sealed class CallExecutor
         CallHeaders? headers = null;
         try
         {
-            headers = _tokens.Current ?? await _tokens.GetAsync(cancellation).ConfigureAwait(false);
+            headers = _tokens.Current ?? await HeadersAsync(state.Deadline, cancellation).ConfigureAwait(false);
             endpoint = _pool.Enter(state.Tried, state.PrefersLeader);
             state.LastEndpoint = endpoint;
             state.Tried.Add(endpoint);

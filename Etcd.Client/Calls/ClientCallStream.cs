@@ -106,9 +106,9 @@ internal sealed class ClientCallStream<TRequest, TResponse> : IAsyncStreamReader
 
     private async Task<(IClientStreamWriter<TRequest>? Writer, IAsyncStreamReader<TResponse> Reader, IDisposable Call)> OpenAsync()
     {
-        (_headers, CallOptions options) = await _connection.CallExecutor.StreamOptionsAsync(_connection.Options.RequireLeader, _ended).ConfigureAwait(false);
+        _headers = await _connection.CallExecutor.HeadersAsync(_options.Deadline ?? DateTime.MaxValue, _ended).ConfigureAwait(false);
         _endpoint = _address is null ? _connection.Pool.Enter() : _connection.Pool.EnterAt(_address);
-        return _open(_endpoint, _options.Deadline is { } deadline ? options.WithDeadline(deadline) : options);
+        return _open(_endpoint, new CallOptions(_headers.For(_connection.Options.RequireLeader), _options.Deadline, _ended));
     }
 
     private async Task<bool> DoAsync(

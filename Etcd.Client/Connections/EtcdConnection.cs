@@ -126,9 +126,9 @@ internal sealed class EtcdConnection : IAsyncDisposable
     private TokenSource CreateTokens()
     {
         if (Options.PasswordFile is { } file)
-            return new TokenSource(null, new PasswordFileSignIn(Path.GetFullPath(file), AuthenticateAsync, Log).SignInAsync) { SignsIn = true };
+            return new TokenSource(null, new PasswordFileSignIn(Path.GetFullPath(file), AuthenticateAsync, Log).SignInAsync, Ending) { SignsIn = true };
         if (Options.Password is { } password)
-            return new TokenSource(null, cancellation => AuthenticateAsync(password, cancellation)) { SignsIn = true };
+            return new TokenSource(null, cancellation => AuthenticateAsync(password, cancellation), Ending) { SignsIn = true };
         if (Options.TokenProvider is { } provider)
             return Renewed(cancellation => AskAsync(provider, cancellation));
         if (Options.TokenFile is not null && Path.GetFullPath(Options.TokenFile) is var path)
@@ -136,7 +136,7 @@ internal sealed class EtcdConnection : IAsyncDisposable
         return new TokenSource(new CallHeaders(WithUser(Options.Token)), null);
 
         TokenSource Renewed(Func<CancellationToken, ValueTask<string?>> ask) =>
-            new(null, async cancellation => WithUser(await ask(cancellation).ConfigureAwait(false))) { Renewal = new(this, Ending) };
+            new(null, async cancellation => WithUser(await ask(cancellation).ConfigureAwait(false)), Ending) { Renewal = new(this, Ending) };
 
         string? WithUser(string? token) => token is not null && Options.Username is { } user ? TokenUserChoice.With(user, token) : token;
     }
@@ -191,6 +191,11 @@ internal sealed class EtcdConnection : IAsyncDisposable
         {
             // Authentication is off, so no token is needed. If it is turned on later, a call is refused and the client asks for a token.
             return null;
+        }
+        catch (EtcdException e) when (e.Advice == RetryAdvice.IfRepeatable)
+        {
+            // The calls that wait for the token have not been sent, so even a write may try again.
+            throw ErrorMapper.Make(Failure.Of(e) with { Advice = RetryAdvice.Always });
         }
     }
 

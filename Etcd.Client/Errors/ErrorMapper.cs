@@ -109,6 +109,17 @@ internal static class ErrorMapper
         IsTransient = true,
     });
 
+    /// <summary>Creates the exception for a call whose time ran out while it waited for a token.</summary>
+    public static EtcdException TimedOutWithoutToken(bool signsIn) => Make(new Failure
+    {
+        Message = signsIn ? "The call timed out before it could sign in." : "The call timed out before its token provider or file had a token.",
+        Code = StatusCode.DeadlineExceeded,
+        IsTransient = true,
+    });
+
+    /// <summary>Creates the exception for a call whose time ran out unsent, in an outage that other calls have met.</summary>
+    public static EtcdException NotSent(EtcdException outage) => Make(Failure.Of(outage) with { Advice = RetryAdvice.No, OutcomeUnknown = false });
+
     /// <summary>Creates the exception for an attempt that was cancelled because its endpoint hangs.</summary>
     public static EtcdException Hung(string endpoint, bool changes) => Make(new Failure
     {

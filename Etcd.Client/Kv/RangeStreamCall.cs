@@ -103,9 +103,10 @@ internal sealed class RangeStreamCall : IAsyncDisposable
         if (_endpoint.LacksRangeStream)
             return false;
         bool requireLeader = _options.RequireLeader ?? _connection.Options.RequireLeader;
-        (_headers, CallOptions options) = await _connection.CallExecutor.StreamOptionsAsync(requireLeader, cancellation).ConfigureAwait(false);
+        _headers = await _connection.CallExecutor.HeadersAsync(_connection.CallExecutor.DeadlineOf(_options), cancellation).ConfigureAwait(false);
         _attempt = _endpoint.CancelOnHang(cancellation);
-        _call = _endpoint.Invoker.AsyncServerStreamingCall(RpcMethods.RangeStream, null, options.WithCancellationToken(_attempt.Token), _request);
+        var options = new CallOptions(_headers.For(requireLeader), cancellationToken: _attempt.Token);
+        _call = _endpoint.Invoker.AsyncServerStreamingCall(RpcMethods.RangeStream, null, options, _request);
         return true;
     }
 }

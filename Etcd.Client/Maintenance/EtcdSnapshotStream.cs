@@ -108,10 +108,9 @@ public sealed class EtcdSnapshotStream : Stream
     /// <summary>Starts the call and waits for the first bytes.</summary>
     internal async ValueTask OpenAsync(CallExecutor callExecutor, bool requireLeader, DateTime deadline, CancellationToken cancellation)
     {
-        (CallHeaders headers, CallOptions options) =
-            await callExecutor.StreamOptionsAsync(requireLeader, CancellationToken.None).ConfigureAwait(false);
-        _call = _endpoint!.Invoker.AsyncServerStreamingCall(
-            RpcMethods.Snapshot, null, deadline == DateTime.MaxValue ? options : options.WithDeadline(deadline), new SnapshotRequest());
+        CallHeaders headers = await callExecutor.HeadersAsync(deadline, cancellation).ConfigureAwait(false);
+        var options = new CallOptions(headers.For(requireLeader), deadline);
+        _call = _endpoint!.Invoker.AsyncServerStreamingCall(RpcMethods.Snapshot, null, options, new SnapshotRequest());
         try
         {
             await MoveAsync(cancellation).ConfigureAwait(false);

@@ -1,18 +1,22 @@
 using Etcd.Protocol.Errors;
+using Etcd.Protocol.Threading;
 
 namespace Etcd.Client;
 
 /// <summary>
 /// Supplies the token for calls: no token, a fixed token, or a token that is requested before the first call and again after a
-/// member refuses it. Concurrent callers share one request for a new token. Safe for concurrent use.
+/// member refuses it. Concurrent callers share one request for a new token, and its result. Safe for concurrent use.
 /// </summary>
 /// <param name="fixedHeaders">The headers if the token never changes; otherwise null.</param>
 /// <param name="ask">Requests a token; returns null if the cluster needs none.</param>
-internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationToken, ValueTask<string?>>? ask) : IDisposable
+/// <param name="ending">Cancelled when the client is disposed of.</param>
+internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationToken, ValueTask<string?>>? ask, CancellationToken ending = default)
+    : IDisposable
 {
     private readonly SemaphoreSlim _asking = new(1);
     private readonly Lock _gate = new();
     private CallHeaders? _current = fixedHeaders;
+    private Task<CallHeaders>? _obtaining;
 
     // The headers that were used last. Unlike _current, they are kept after a refusal.
     private volatile CallHeaders? _last = fixedHeaders;
@@ -45,25 +49,44 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
         if (Current is { } known)
             return known;
         if (_last is not { } last || Renewal?.IsValid(last) != true)
-            return await ObtainAsync(cancellation).ConfigureAwait(false);
+            return await SharedRequest().WaitAsync(cancellation).ConfigureAwait(false);
 
         // Other members may accept the refused token, so it stays in use unless a better one comes soon.
         await Renewal.RenewNowAsync(last, cancellation).ConfigureAwait(false);
         return Replace(last, last);
     }
 
-    private async ValueTask<CallHeaders> ObtainAsync(CancellationToken cancellation)
+    // The request outlives its callers. Otherwise calls with a timeout shorter than a sign-in would never get a token.
+    private Task<CallHeaders> SharedRequest()
     {
-        await _asking.WaitAsync(cancellation).ConfigureAwait(false);
+        lock (_gate)
+        {
+            if (_obtaining is { IsCompleted: false })
+                return _obtaining;
+            _obtaining = Background.Run(ObtainAsync);
+            // Observes the failure, since all callers may have left by then.
+            _ = _obtaining.ContinueWith(static failed => failed.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+            return _obtaining;
+        }
+    }
+
+    private async Task<CallHeaders> ObtainAsync()
+    {
         try
         {
-            if (Current is { } meanwhile)
-                return meanwhile;
-            return Replace(_last, HeadersOf(await ask!(cancellation).ConfigureAwait(false)));
+            await _asking.WaitAsync(ending).ConfigureAwait(false);
+            try
+            {
+                return Current ?? Replace(_last, HeadersOf(await ask!(ending).ConfigureAwait(false)));
+            }
+            finally
+            {
+                _asking.Release();
+            }
         }
-        finally
+        catch (OperationCanceledException) when (ending.IsCancellationRequested)
         {
-            _asking.Release();
+            throw new ObjectDisposedException(typeof(EtcdClient).FullName);
         }
     }
 

@@ -110,7 +110,8 @@ public sealed class UserCodeTests : ClientSuite
             options.TokenProvider = _ => hangs ? new(new TaskCompletionSource<string>().Task) : throw new TaskCanceledException("HttpClient.Timeout");
         });
 
-        EtcdAuthException failure = await Assert.ThrowsAsync<EtcdAuthException>(async () => await client.Kv.GetAsync(Prefix, null, Token));
+        EtcdAuthException failure = await Assert.ThrowsAsync<EtcdAuthException>(
+            async () => await client.Kv.GetAsync(Prefix, new() { Timeout = Patience }, Token));
 
         Assert.Contains(hangs ? "did not return" : "HttpClient.Timeout", failure.Message, StringComparison.Ordinal);
     }
