@@ -19,11 +19,6 @@ public sealed class EtcdHealthCheck(IEtcdClient client) : IHealthCheck
     private static readonly EtcdKey Asked = "health";
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromMilliseconds(750);
     private static readonly TimeSpan ColdReadTimeout = TimeSpan.FromSeconds(4);
-    private static readonly TimeSpan LateReadLimit = TimeSpan.FromSeconds(15);
-
-    // A call's timeout does not cover its sign-in, so the check waits a little longer. The call should time out first, because its
-    // exception explains the cause.
-    private static readonly TimeSpan SignInMargin = TimeSpan.FromMilliseconds(100);
 
     private readonly IEtcdClient _client = client ?? throw new ArgumentNullException(nameof(client));
 
@@ -43,34 +38,17 @@ public sealed class EtcdHealthCheck(IEtcdClient client) : IHealthCheck
 
         bool isFirst = !Interlocked.Exchange(ref HasRun.Value, true);
         HealthCheckResult result = await ReadAsync(context, ReadTimeout, cancellationToken).ConfigureAwait(false);
-        return isFirst && result.Exception is EtcdTimeoutException or TimeoutException
+        return isFirst && result.Exception is EtcdTimeoutException
             ? await ReadAsync(context, ColdReadTimeout, cancellationToken).ConfigureAwait(false)
             : result;
     }
 
     private async Task<HealthCheckResult> ReadAsync(HealthCheckContext context, TimeSpan? timeout, CancellationToken cancellation)
     {
-        // A read that misses the deadline keeps running; otherwise a slow sign-in would never succeed. Its own time limit keeps such
-        // reads from accumulating during an outage.
-        Task<HealthCheckResult> read = ReadToEndAsync(context, timeout, cancellation);
-        try
-        {
-            return await read.WaitAsync(timeout + SignInMargin ?? Timeout.InfiniteTimeSpan, cancellation).ConfigureAwait(false);
-        }
-        catch (TimeoutException e)
-        {
-            return new HealthCheckResult(context.Registration.FailureStatus, $"etcd has not responded within {timeout?.TotalSeconds} s.", e);
-        }
-    }
-
-    private async Task<HealthCheckResult> ReadToEndAsync(HealthCheckContext context, TimeSpan? timeout, CancellationToken cancellation)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(timeout is null ? Timeout.InfiniteTimeSpan : LateReadLimit);
         try
         {
             var options = new EtcdRangeOptions { KeysOnly = true, Timeout = timeout };
-            EtcdRangeResult answer = await _client.Kv.GetRangeAsync(EtcdRange.Single(Asked), options, limit.Token).ConfigureAwait(false);
+            EtcdRangeResult answer = await _client.Kv.GetRangeAsync(EtcdRange.Single(Asked), options, cancellation).ConfigureAwait(false);
             return HealthCheckResult.Healthy(null, new Dictionary<string, object> { ["revision"] = answer.Header.Revision });
         }
         catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)

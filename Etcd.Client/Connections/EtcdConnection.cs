@@ -15,8 +15,6 @@ internal sealed class EtcdConnection : IAsyncDisposable
     // A member's limit for all headers of a call is 32 KiB, and a file in UTF-16 takes twice that.
     private const int TokenBytesMax = 64 * 1024;
 
-    private static readonly TimeSpan LongestTokenWait = TimeSpan.FromDays(1);
-
     private readonly CancellationTokenSource _ending = new();
     private readonly CallExecutor _anonymous;
     private readonly Task _syncing;
@@ -69,6 +67,9 @@ internal sealed class EtcdConnection : IAsyncDisposable
     public CancellationToken Ending => _ending.Token;
 
     public bool IsDisposed => Volatile.Read(ref _disposed) != 0;
+
+    // All calls wait for the request for a token, and none can cancel it, so it must end by itself.
+    private TimeSpan TokenTimeout => Options.Timeout == Timeout.InfiniteTimeSpan ? TimeSpan.FromMinutes(1) : Options.Timeout;
 
     /// <summary>The clock for deadlines, for code that accepts any implementation of the client.</summary>
     public static TimeProvider DeadlineClockOf(IEtcdClient client) =>
@@ -153,11 +154,10 @@ internal sealed class EtcdConnection : IAsyncDisposable
             });
     }
 
-    // All calls wait for the token provider, so it gets no more than the timeout of a call. A cancellation inside the provider must
-    // not be mistaken for the caller's.
+    // A cancellation inside the provider must not be mistaken for the caller's.
     private async ValueTask<string?> AskAsync(Func<CancellationToken, ValueTask<string>> provider, CancellationToken cancellation)
     {
-        using var timeout = new CancellationTokenSource(Options.Timeout < LongestTokenWait ? Options.Timeout : LongestTokenWait, Time.ForDeadlines);
+        using var timeout = new CancellationTokenSource(TokenTimeout.ForTimer(), Time.ForDeadlines);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
         CancellationToken ending = limit.Token;
         try
@@ -173,7 +173,7 @@ internal sealed class EtcdConnection : IAsyncDisposable
             throw ErrorMapper.Make(new Failure
             {
                 Message =
-                    "The token provider failed: " + (ending.IsCancellationRequested ? $"it did not return within {Options.Timeout}." : e.Message),
+                    "The token provider failed: " + (ending.IsCancellationRequested ? $"it did not return within {TokenTimeout}." : e.Message),
                 Code = StatusCode.Unauthenticated,
                 Cause = e,
             });
@@ -183,9 +183,10 @@ internal sealed class EtcdConnection : IAsyncDisposable
     private async ValueTask<string?> AuthenticateAsync(string password, CancellationToken cancellation)
     {
         var request = new AuthenticateRequest { Name = Options.Username, Password = password };
+        var options = new EtcdCallOptions { Timeout = TokenTimeout };
         try
         {
-            return (await _anonymous.CallAsync(RpcMethods.Authenticate, request, null, cancellation).ConfigureAwait(false)).Token;
+            return (await _anonymous.CallAsync(RpcMethods.Authenticate, request, options, cancellation).ConfigureAwait(false)).Token;
         }
         catch (EtcdException e) when (e.ErrorId == EtcdErrorId.AuthNotEnabled)
         {

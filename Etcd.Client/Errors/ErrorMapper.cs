@@ -112,7 +112,7 @@ internal static class ErrorMapper
     /// <summary>Creates the exception for a call whose time ran out while it waited for a token.</summary>
     public static EtcdException TimedOutWithoutToken(bool signsIn) => Make(new Failure
     {
-        Message = signsIn ? "The call timed out before it could sign in." : "The call timed out before its token provider or file had a token.",
+        Message = signsIn ? "The client could not sign in within the timeout." : "The token provider or file had no token within the timeout.",
         Code = StatusCode.DeadlineExceeded,
         IsTransient = true,
     });

@@ -74,7 +74,8 @@ internal sealed class RangeStreamCall : IAsyncDisposable
         {
             if (translated is not EtcdException failure)
                 throw translated;
-            _connection.CallExecutor.NoteFailure(failure, _endpoint, _headers);
+            // A failed sign-in says nothing about this endpoint.
+            _connection.CallExecutor.NoteFailure(failure, _headers is null ? null : _endpoint, _headers);
             if (ErrorMapper.IsResponseTooLarge(failure))
                 return RangeStep.TooLong;
             // The first page may have come from a member that is ahead of this one.

@@ -359,7 +359,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
 
             return OnStreamFailed(ErrorMapper.FromTable(EtcdErrors.Canceled, null, endpoint.Address.Text, changes: false), endpoint, headers);
         }
-        catch (Exception) when (ending.IsCancellationRequested)
+        catch (Exception) when (ending.IsCancellationRequested || _connection.IsDisposed)
         {
             // The hub closed the call. If the endpoint did not respond, avoid it. Otherwise no lease needed the call, or there is a newer
             // token.

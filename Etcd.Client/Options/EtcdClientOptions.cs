@@ -60,7 +60,8 @@ public sealed class EtcdClientOptions
     /// <summary>
     /// Returns a token; use it instead of <see cref="Token"/>. Called before the first call, after a member refuses the last token, and
     /// repeatedly once half of a JWT's life is over.
-    /// If it throws or exceeds <see cref="Timeout"/>, the calls that have not yet timed out fail with <see cref="EtcdAuthException"/>.
+    /// If it throws or exceeds <see cref="Timeout"/> (a minute if that is infinite), the calls that have not yet timed out fail with
+    /// <see cref="EtcdAuthException"/>.
     /// </summary>
     public Func<CancellationToken, ValueTask<string>>? TokenProvider { get; set; }
 

@@ -1,5 +1,4 @@
 using Etcd.Protocol.Errors;
-using Etcd.Protocol.Threading;
 
 namespace Etcd.Client;
 
@@ -15,6 +14,7 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
 {
     private readonly SemaphoreSlim _asking = new(1);
     private readonly Lock _gate = new();
+    private readonly Lock _obtainingGate = new();
     private CallHeaders? _current = fixedHeaders;
     private Task<CallHeaders>? _obtaining;
 
@@ -49,21 +49,35 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
         if (Current is { } known)
             return known;
         if (_last is not { } last || Renewal?.IsValid(last) != true)
-            return await SharedRequest().WaitAsync(cancellation).ConfigureAwait(false);
+            return await AwaitSharedRequestAsync(cancellation).ConfigureAwait(false);
 
         // Other members may accept the refused token, so it stays in use unless a better one comes soon.
         await Renewal.RenewNowAsync(last, cancellation).ConfigureAwait(false);
         return Replace(last, last);
     }
 
-    // The request outlives its callers. Otherwise calls with a timeout shorter than a sign-in would never get a token.
+    private async ValueTask<CallHeaders> AwaitSharedRequestAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await SharedRequest().WaitAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (EtcdException shared)
+        {
+            // Each caller needs its own stack trace.
+            throw ErrorMapper.Make(Failure.Of(shared));
+        }
+    }
+
+    // The request outlives its callers. Otherwise calls with a timeout shorter than a sign-in would never get a token. It starts on the
+    // caller's thread, so that a test clock never sees the client idle between a refusal and the sign-in.
     private Task<CallHeaders> SharedRequest()
     {
-        lock (_gate)
+        lock (_obtainingGate)
         {
             if (_obtaining is { IsCompleted: false })
                 return _obtaining;
-            _obtaining = Background.Run(ObtainAsync);
+            _obtaining = ObtainAsync();
             // Observes the failure, since all callers may have left by then.
             _ = _obtaining.ContinueWith(static failed => failed.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
             return _obtaining;

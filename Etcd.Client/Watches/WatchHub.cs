@@ -223,7 +223,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
 
             return OnStreamFailed(ErrorMapper.FromTable(EtcdErrors.WatchCanceled, null, endpoint.Address.Text, changes: false), endpoint, headers);
         }
-        catch (Exception) when (ending.IsCancellationRequested)
+        catch (Exception) when (ending.IsCancellationRequested || connection.IsDisposed)
         {
             return null;
         }

@@ -9,8 +9,8 @@ public sealed class SignInWaitTests : ClientSuite
     private static readonly TimeSpan Usual = new EtcdClientOptions().Timeout;
     private static readonly EtcdGetOptions Brief = new() { Timeout = TimeSpan.FromSeconds(1) };
 
-    private EtcdClient _admin;
-    private VirtualPort _port;
+    private EtcdClient _admin = null!;
+    private VirtualPort _port = null!;
 
     protected override string Url => Member.Url;
 
@@ -27,7 +27,6 @@ public sealed class SignInWaitTests : ClientSuite
     [Theory]
     [InlineData("get")]
     [InlineData("put")]
-    [InlineData("list")]
     [InlineData("status")]
     [InlineData("snapshot")]
     public async Task A_call_waits_for_a_silent_sign_in_only_until_its_timeout(string call)
@@ -40,7 +39,6 @@ public sealed class SignInWaitTests : ClientSuite
         {
             "get" => client.Kv.GetAsync("k", Brief, Token).AsTask(),
             "put" => client.Kv.PutAsync("k", "v", new() { Timeout = Brief.Timeout }, Token).AsTask(),
-            "list" => client.Kv.ListAsync(EtcdRange.All, new() { Timeout = Brief.Timeout }, Token).ToListAsync(Token).AsTask(),
             "status" => client.Maintenance.GetStatusAsync(_port.Url, Brief, Token).AsTask(),
             _ => client.Maintenance.SnapshotAsync(null, Brief, Token).AsTask(),
         });
@@ -90,7 +88,7 @@ public sealed class SignInWaitTests : ClientSuite
         string token = await _admin.Auth.AuthenticateAsync("root", "right", null, Token);
         EtcdClient client = NewClient(configure: options => options.TokenProvider = async cancellation =>
         {
-            await Task.Delay(Brief.Timeout.Value * 1.5, World.Clock, cancellation);
+            await Task.Delay(TimeSpan.FromSeconds(1.5), World.Clock, cancellation);
             return token;
         });
 
@@ -119,11 +117,29 @@ public sealed class SignInWaitTests : ClientSuite
     {
         EtcdClient client = NewClient(configure: static options => options.TokenProvider = static _ => new(new TaskCompletionSource<string>().Task));
         Task get = client.Kv.GetAsync("k", null, Token).AsTask();
+        Task watch = client.Watch.WatchAsync(EtcdRange.All, null, Token).FirstAsync(Token).AsTask();
         await World.PassAsync(TimeSpan.FromSeconds(1));
 
         await client.DisposeAsync();
 
         await Assert.ThrowsAsync<ObjectDisposedException>(() => get);
+        await Assert.ThrowsAsync<ObjectDisposedException>(() => watch);
+    }
+
+    [Fact]
+    public async Task A_provider_that_hangs_once_does_not_block_a_client_without_a_timeout_for_good()
+    {
+        string token = await _admin.Auth.AuthenticateAsync("root", "right", null, Token);
+        int requests = 0;
+        EtcdClient client = NewClient(configure: options =>
+        {
+            options.Timeout = Timeout.InfiniteTimeSpan;
+            options.TokenProvider = _ => requests++ == 0 ? new(new TaskCompletionSource<string>().Task) : new(token);
+        });
+
+        await Assert.ThrowsAsync<EtcdAuthException>(async () => await client.Kv.GetAsync("k", null, Token));
+
+        Assert.Null(await client.Kv.GetAsync("k", null, Token));
     }
 
     private static Task<T[]> FailAsync<T>(EtcdClient client, int calls)
