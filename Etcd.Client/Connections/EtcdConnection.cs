@@ -68,7 +68,7 @@ internal sealed class EtcdConnection : IAsyncDisposable
 
     public bool IsDisposed => Volatile.Read(ref _disposed) != 0;
 
-    // All calls wait for the request for a token, and none can cancel it, so it must end by itself.
+    // All calls wait for the sign-in or the token provider, and none can cancel it, so it must end by itself.
     private TimeSpan TokenTimeout => Options.Timeout == Timeout.InfiniteTimeSpan ? TimeSpan.FromMinutes(1) : Options.Timeout;
 
     /// <summary>The clock for deadlines, for code that accepts any implementation of the client.</summary>
