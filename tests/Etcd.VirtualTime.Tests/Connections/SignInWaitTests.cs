@@ -27,6 +27,7 @@ public sealed class SignInWaitTests : ClientSuite
     [Theory]
     [InlineData("get")]
     [InlineData("put")]
+    [InlineData("list")]
     [InlineData("status")]
     [InlineData("snapshot")]
     public async Task A_call_waits_for_a_silent_sign_in_only_until_its_timeout(string call)
@@ -39,6 +40,7 @@ public sealed class SignInWaitTests : ClientSuite
         {
             "get" => client.Kv.GetAsync("k", Brief, Token).AsTask(),
             "put" => client.Kv.PutAsync("k", "v", new() { Timeout = Brief.Timeout }, Token).AsTask(),
+            "list" => client.Kv.ListAsync(EtcdRange.All, new() { Timeout = Brief.Timeout }, Token).ToListAsync(Token).AsTask(),
             "status" => client.Maintenance.GetStatusAsync(_port.Url, Brief, Token).AsTask(),
             _ => client.Maintenance.SnapshotAsync(null, Brief, Token).AsTask(),
         });
