@@ -156,7 +156,7 @@ public abstract class HostedElectionSuite : ClientSuite
     {
         FaultProxy proxy = NewProxy();
         IHost host = await StartAsync(
-            "a", $"Endpoints={proxy.Url};Timeout=0.2", options => options.RetryDelay = TimeSpan.FromMilliseconds(1));
+            "a", $"Endpoints={proxy.Url};MaxRetries=0", options => options.RetryDelay = TimeSpan.FromMilliseconds(1));
         IEtcdLeaderElection election = host.Services.GetRequiredService<IEtcdLeaderElection>();
         await UntilAsync(() => election.IsLeader && _journal.Running.SequenceEqual(["a"]));
         await proxy.RefuseAsync();
