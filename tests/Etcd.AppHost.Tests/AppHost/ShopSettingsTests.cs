@@ -10,6 +10,8 @@ namespace Etcd.AppHost.Tests.AppHost;
 
 /// <summary>Live settings end to end: the seeded shop under load, a user per service, and the Settings page in a real browser.</summary>
 [Trait("Category", "Slow")]
+[CollectionDefinition(nameof(ShopSettingsTests), DisableParallelization = true)] // The shop's load saturates two cores.
+[Collection(nameof(ShopSettingsTests))]
 public sealed partial class ShopSettingsTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
