@@ -16,14 +16,19 @@ public sealed partial class RunningAppHostTests
     private static readonly string[] s_orders = ["orders-0", "orders-1", "orders-2"];
 
     /// <summary>
-    /// The README's tour. The test orders from each instance itself, to see which settings it runs. The shop's load would saturate a small
-    /// machine, and a rollout ends when its driver cannot renew its lease.
+    /// A rollout also ends when its driver cannot renew its lease, as on a saturated machine. So only <see cref="TourTests"/>, which has the
+    /// machine to itself, adds the shop's load.
     /// </summary>
     [Fact]
     [Needs("chromium")]
-    public async Task A_setting_that_fails_orders_reaches_one_instance_and_takes_itself_back_and_a_good_one_reaches_all()
+    public Task A_setting_that_fails_orders_reaches_one_instance_and_takes_itself_back_and_a_good_one_reaches_all() =>
+        RollOutBadAndGoodSettingAsync(underLoad: false);
+
+    /// <summary>A step of README's tour. The test orders from each instance itself, to see which settings it runs.</summary>
+    internal async Task RollOutBadAndGoodSettingAsync(bool underLoad)
     {
         SetDefaultExpectTimeout(Dashboard.Timeout);
+        using HttpClient shop = app.Application.CreateHttpClient("shop", "http");
         await using Dashboard browser = await Dashboard.OpenAsync($"{app.Application.GetEndpoint("etcd-browser", "http")}settings?service=Orders");
         IPage page = browser.Page;
         page.SetDefaultTimeout(Dashboard.Timeout);
@@ -36,15 +41,19 @@ public sealed partial class RunningAppHostTests
             await ReviewAsync(page, "CHF", bakeSeconds: 3600);
             var clock = Stopwatch.StartNew();
             Task<List<TimeSpan>[]> refusals = Task.WhenAll(s_orders.Select(name => OrderUntilAsync(name, clock, enough.Token)));
+            // The load saturates a small machine, so it does not run while a dialog is filled in.
+            if (underLoad)
+                (await shop.PutAsync("/load", null, Cancel)).EnsureSuccessStatusCode();
             await page.GetByText("Start rollout").ClickAsync();
             await Expect(history.First).ToContainTextAsync("Rollout aborted, nothing changed.");
             await Task.WhenAll(s_orders.Select(name => WaitForCurrencyAsync(name, "EUR")));
             await enough.CancelAsync();
+            await shop.DeleteAsync("/load", Cancel);
 
             await Expect(history.First).ToContainTextAsync("HTTP requests of Orders orders-");
             string entry = await history.First.InnerTextAsync();
             string canary = Assert.Single(s_orders, name => entry.Contains($"HTTP requests of Orders {name}", StringComparison.Ordinal));
-            // The shop's customers may cause the abort before one of this test's orders is refused. The instances' metrics count both.
+            // The shop's load may cause the abort before one of this test's orders is refused. The instances' metrics count both.
             await app.Receiver.WaitForAsync("metrics", canary, BadGateway);
             string[] failing = [.. app.Receiver.Received("metrics").Where(static body => body.Contains(BadGateway, StringComparison.Ordinal))];
             Assert.Equal([canary], s_orders.Where(name => failing.Any(body => body.Contains(name, StringComparison.Ordinal))));
@@ -56,7 +65,7 @@ public sealed partial class RunningAppHostTests
                 TestContext.Current.TestOutputHelper!.WriteLine($"{canary} refused orders for {(refused[^1] - refused[0]).TotalSeconds:0.0} s. {entry}");
 
             await ReviewAsync(page, "USD", bakeSeconds: 0);
-            // The orders above may have ended within the canary's last whole second.
+            // The load may have ended within the canary's last whole second.
             await page.GetByLabel("Less traffic").CheckAsync();
             using var committed = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
             Task orders = Task.WhenAll(s_orders.Select(name => OrderUntilAsync(name, clock, committed.Token)));
@@ -69,6 +78,7 @@ public sealed partial class RunningAppHostTests
         finally
         {
             await enough.CancelAsync();
+            await shop.DeleteAsync("/load", CancellationToken.None);
         }
     }
 

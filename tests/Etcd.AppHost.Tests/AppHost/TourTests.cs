@@ -28,7 +28,7 @@ public sealed class TourTests
 
         await KillTheLeaderAsync(app.Application);
         await MoveTheSliderAsync(app.Application);
-        await new RunningAppHostTests(app).A_setting_that_fails_orders_reaches_one_instance_and_takes_itself_back_and_a_good_one_reaches_all();
+        await new RunningAppHostTests(app).RollOutBadAndGoodSettingAsync(underLoad: true);
 
         string endpoint = app.Application.GetEndpoint("etcd-0", "client").GetLeftPart(UriPartial.Authority);
         string[] etcdctl = ["run", "--no-build", "-c", new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name, "--project", "packages/Etcd.Ctl", "--"];
