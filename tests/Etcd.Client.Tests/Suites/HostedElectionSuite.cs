@@ -253,6 +253,8 @@ public abstract class HostedElectionSuite : ClientSuite
         builder.Services.AddSingleton(_journal);
         builder.Services.AddEtcdClient(options =>
         {
+            // These run in real time, and the retry after one of them would wait for the test's clock.
+            (options.ConnectTimeout, options.Timeout) = (Patience, Patience);
             options.ApplyConnectionString(url ?? Url);
             options.TimeProvider = _time;
         });
